@@ -10,13 +10,13 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, time_text
 from kubeproof.conformance.systems.kubernetes.logs.components import raft
+from kubeproof.conformance.systems.kubernetes.logs.components.damage import check_reports
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.components.leases import beliefs_in, check_lease
-from kubeproof.conformance.systems.kubernetes.logs.components.members import clusters_in
-from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.components.members import clusters_in, name_entries
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED
-from kubeproof.conformance.systems.kubernetes.logs.incident import leases, terms
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight
+from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, faults, leases, terms
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
 from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS
 from kubeproof.conformance.systems.kubernetes.logs.policy import missing_rules, rules_for_controllers
@@ -119,32 +119,41 @@ def _with_components(
 ) -> Judged:
     logs = components.finished(max((clock.latest for clock in judge.history.clocks.all), default=0.0) or None)
     outcomes, needs = raft.Outcomes(), dict[str, str]()
-    for cluster in clusters_in(logs):
+    clusters = clusters_in(logs)
+    names = name_entries(logs, clusters)
+    for cluster in clusters:
         needs |= NEEDS
         raft.check_cluster(cluster, outcomes)
         terms.draw_cluster(cluster, timeline)
-    if report := next((entry for log in logs for entry in log.entries if entry.kind is Kind.CORRUPT), None):
-        outcomes.violated(raft.SAME_HASH, "etcd's members have different data", (report, f"{report.log.name} reports corruption"))
+        campaigns.draw_campaigns(cluster, timeline)
+    raft.check_strangers(clusters, outcomes)
+    check_reports(logs, names, outcomes)
+    faults.draw_faults(logs, names, {entry for entry, _ in outcomes.violations}, timeline)
     for entry, violation in outcomes.violations:
-        timeline.add("violations", terms.mark_of(entry, Weight.WRONG, violation.reason))
-    for lease, beliefs in beliefs_in(logs).items():
+        timeline.add("violations", mark_of(entry, Weight.WRONG, violation.reason))
+    by_lease = beliefs_in(logs)
+    for lease, beliefs in by_lease.items():
         needs[ONE_LEADER] = NO_HANDOVER
         audited = tenures.get(lease, ())
         # Where audit logs tell whether two processes have written, what these have believed is no violation.
         known = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in found.properties else None
         check_lease(beliefs, outcomes, known)
         leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_audited=bool(audited))
-    leases.draw_hints(logs, timeline)
+    campaigns.draw_lease_errors(logs, by_lease, timeline)
     violations = [*[each for _, each in outcomes.violations], *found.violations]
     violated = dict.fromkeys((each.property for each in violations), Verdict.VIOLATED)
     obstacles = {id_: why for id_, why in (judge.findings.obstacles | outcomes.obstacles).items() if id_ not in violated}
     held = {id_: Verdict.HOLDS for id_ in (*found.properties, *sorted(outcomes.checked)) if id_ not in obstacles}
-    lacking = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in held | violated}
+    doubts = {id_: why for id_, why in outcomes.doubts.items() if id_ not in violated}
+    verdicts = held | dict.fromkeys(doubts, Verdict.UNKNOWN) | violated
+    lacking = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in verdicts}
     undated = f"lines without a time are skipped ({components.undated:,})" * bool(components.undated)
     remark = "; ".join(
-        filter(None, (found.remark, *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles], undated))
+        filter(
+            None, (found.remark, *doubts.values(), *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles], undated)
+        )
     )
-    return Judged(found.events + components.count, held | violated, violations, remark=remark, not_judged=lacking)
+    return Judged(found.events + components.count, verdicts, violations, remark=remark, not_judged=lacking)
 
 
 def _why_not_checked(property_: Property, judge: Judge) -> str:

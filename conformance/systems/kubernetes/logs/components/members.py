@@ -5,13 +5,16 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
+from kubeproof.conformance.systems.kubernetes.logs.components.configurations import group_processes
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.components.temporary import find_temporary
 
-OF_LEASES = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.WORKS, Kind.EXITS)
+OF_LEASES = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.LEASE_ERROR, Kind.WORKS, Kind.EXITS)
 RESTORE_S = 600.0
 """The members of a cluster are restored one after the other, within so many seconds."""
 
@@ -24,6 +27,10 @@ class Process:
     entries: list[Entry]
     cluster: str = ""
     name: str = ""
+    logger: str = ""
+    """For hashicorp/raft, which tells Consul, Nomad and Vault apart."""
+    is_configured: bool = False
+    """For hashicorp/raft, whether a log has all servers of its cluster."""
 
     @property
     def start(self) -> Entry | None:
@@ -37,8 +44,11 @@ class Process:
 
 @dataclass(slots=True)
 class Cluster:
-    """The processes of each member, the earliest first."""
+    """The processes of each member, the earliest first. The other fields are those of its processes."""
 
+    id: str
+    logger: str
+    is_configured: bool
     members: dict[str, list[Process]] = field(default_factory=lambda: defaultdict(list))
 
     def name(self, member: str) -> str:
@@ -61,20 +71,32 @@ def clusters_in(logs: Sequence[Log]) -> list[Cluster]:
     return [cluster for same in by_id.values() for cluster in _between_restores(same)]
 
 
+def name_entries(logs: Sequence[Log], clusters: Sequence[Cluster]) -> dict[Entry, str]:
+    """Return who has logged each entry. A start that fails names no member, so it takes the name from the rest of its log."""
+    processes = [process for cluster in clusters for same in cluster.members.values() for process in same]
+    by_log: dict[Log, set[str]] = defaultdict(set)
+    for process in processes:
+        by_log[process.entries[0].log].add(process.name)
+    names = {entry: min(by_log[log]) if len(by_log[log]) == 1 else log.name for log in logs for entry in log.entries}
+    names |= {entry: process.name for process in processes for entry in process.entries}
+    return names | {entry: entry.log.name for entry in names if entry.kind in OF_LEASES}
+
+
 def _processes(log: Log) -> Iterator[Process]:
     """A file may have the logs of several members one after the other, or mixed."""
     current: dict[str, Process] = {}
     waiting: list[Entry] = []
     member = name = ""
+    temporary = find_temporary(log)
     for entry, following in pairwise([*log.entries, None]):
         assert entry is not None
-        if entry.kind in OF_LEASES:
+        if entry.kind in OF_LEASES or entry in temporary:
             continue
         name = entry.other if entry.kind is Kind.NAME else name
         member = "" if entry.kind is Kind.NAME else entry.member or member
         # A start logs the term that it has read as a change of role, before it says that it starts.
         is_start = following is not None and following.kind is Kind.START and following.member == member
-        if not member or (entry.kind is Kind.CLUSTER and _is_before_start(entry, log)):
+        if not member or entry.kind is Kind.FORCED or (entry.kind is Kind.CLUSTER and _is_before_start(entry, log)):
             waiting.append(entry)
         elif not (is_start and entry.kind is Kind.ROLE):
             process = current.get(member)
@@ -95,10 +117,10 @@ def _complete(processes: Sequence[Process]) -> None:
     """Give each process a name and a cluster. A log that begins late has neither."""
     clusters: dict[str, str] = {}
     names = {each.member: each.name for each in processes if each.name not in ("", "default")}
+    _assign_configurations([process for process in processes if not process.is_etcd])
     for process in processes:
-        named = [each.other for each in process.entries if each.kind is Kind.CLUSTER]
-        loggers = [each.hint for each in process.entries if each.kind is Kind.ENTERS]
-        process.cluster = next(iter(named + loggers), "")
+        named = (each.other for each in process.entries if each.kind in (Kind.CLUSTER, Kind.FORCED))
+        process.cluster = next(named, process.cluster)
         if process.cluster:
             clusters.setdefault(process.member, process.cluster)
     # Members that name each other are in one cluster.
@@ -114,6 +136,16 @@ def _complete(processes: Sequence[Process]) -> None:
         log = process.entries[0].log
         is_shared = any(each.member != process.member and each.entries[0].log.name == log.name for each in processes)
         process.name = names.get(process.member) or (process.member if is_shared else log.name)
+
+
+def _assign_configurations(processes: Sequence[Process]) -> None:
+    for logger, groups in group_processes([(process.member, process.entries) for process in processes]).items():
+        for number, group in enumerate(groups):
+            for index in group.processes:
+                process = processes[index]
+                process.cluster = f"{logger} {number}"
+                process.logger = logger
+                process.is_configured = group.is_configured
 
 
 def _connected(member: str, peers: Sequence[tuple[str, str]]) -> set[str]:
@@ -146,11 +178,12 @@ def _without_copies(processes: Sequence[Process]) -> Iterator[Process]:
 
 def _between_restores(processes: Sequence[Process]) -> list[Cluster]:
     """A restored member starts in term 1. So does one that has lost its disk, but then the others go on."""
-    clusters = [Cluster()]
+    new_cluster = partial(Cluster, processes[0].cluster, processes[0].logger, processes[0].is_configured)
+    clusters = [new_cluster()]
     for index, process in enumerate(processes):
         had_terms = any((entry.term or 0) > 1 for each in clusters[-1].members.get(process.member, ()) for entry in each.entries)
         if had_terms and _is_new(process) and not _others_go_on(process, clusters[-1], processes[index + 1 :]):
-            clusters.append(Cluster())
+            clusters.append(new_cluster())
         clusters[-1].members[process.member].append(process)
     return clusters
 

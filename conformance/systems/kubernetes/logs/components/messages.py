@@ -12,17 +12,23 @@ class Kind(Enum):
     """What a message says. The comments name the groups of its pattern."""
 
     NAME = auto()  # other: the name of an etcd member
+    TEMPORARY = auto()  # k3s or RKE2 starts an etcd on a copy of its data
     CLUSTER = auto()  # member, other: the id of its cluster
-    START = auto()  # member, term, the last entry, commit: it has read its state from disk
+    FORCED = auto()  # the same, with --force-new-cluster
+    START = auto()  # member, term, the last entry, commit, other: the servers of hashicorp/raft; it has read its state from disk
+    PEERS = auto()  # other: some servers of hashicorp/raft
+    CAMPAIGNS = auto()  # other: the message
     ROLE = auto()  # member, term, other: the role
     REQUESTS = auto()  # member, term, the last entry
     VOTE = auto()  # member, term, the last entry, other: the candidate, and its last entry
     TRUNCATES = auto()
-    CORRUPT = auto()
+    CORRUPT = auto()  # other: the message, as for the next three
+    LOG_LOST = auto()
+    DAMAGED = auto()
+    CRASHES = auto()
     KNOWS = auto()  # member, term, other: the leader
     LOSES = auto()  # member, term, other: the leader
     NO_QUORUM = auto()
-    LOG_LOST = auto()
     UNREACHABLE = auto()  # other: a peer
     ENTERS = auto()  # member: an address, other: the role in hashicorp/raft, perhaps term
     WINS = auto()  # perhaps term
@@ -30,6 +36,7 @@ class Kind(Enum):
     ACQUIRES = auto()
     RENEWS = auto()
     FAILS = auto()
+    LEASE_ERROR = auto()  # perhaps other: a Lease
     WORKS = auto()  # only the holder of a Lease does this
     EXITS = auto()
     STOPS = auto()
@@ -52,6 +59,11 @@ def _pattern(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> 
     return Pattern(kind, keyword, expression or re.escape(keyword), hint)
 
 
+def _quote(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> Pattern:
+    """Return a pattern whose group `other` is the whole match."""
+    return Pattern(kind, keyword, f"(?P<other>{expression or re.escape(keyword)})", hint)
+
+
 _ID = "[0-9a-f]{1,16}"
 _MEMBER, _OTHER, _TERM = rf"\b(?P<member>{_ID})", f"(?P<other>{_ID})", r"(?P<term>\d{1,20})"
 _LEASE = r"""(?:\.\.\.)?"?(?:.*? lock=\\?"?| )(?P<other>[\w.-]+/[\w.:-]*\w)"""
@@ -59,15 +71,39 @@ _DURATION = r"(?P<other>\d[\d.hm]*[µnm]?s)"
 _LAST = r"\[logterm: (?P<last_term>\d{1,20}), index: (?P<last_index>\d{1,20})[^\]]*\]"
 _OFFERED = _LAST.replace("last_", "offered_")
 _STORED = r", commit: (?P<commit>\d{1,20}), .* lastindex: (?P<last_index>\d{1,20}), lastterm: (?P<last_term>\d{1,20})"
+_REASON = r"(?P<other>[^\n]{1,160})"
+_LEVEL = r"^(?P<other>[^\n=]{{1,160}}) level={}\b"
+_DAEMON = r"(?:etcd|k3s|rke2|kube-|consul|nomad|vault)[\w-]{0,30}"
+_STATUS = r"status=(?!0/|15/|143)\d+(?:/\w+)?"
+_BAD_WAL = "reports a corrupt write-ahead log"
+_BAD_SNAPSHOT = "reports a corrupt or missing snapshot"
+_BAD_DATABASE = "reports a corrupt database file"
+_PANICS = "panics"
+_FATAL = "exits with a fatal error"
+_NO_LEADER = "reports that there is no leader"
+FAILED = "fails"
+"""The hint of a campaign that is known to have failed."""
 
 PATTERNS = (
+    _pattern(Kind.TEMPORARY, "Starting temporary etcd"),
+    _pattern(Kind.TEMPORARY, "starting an etcd server", r"data-dir\W{1,4}\S{0,255}/etcd-tmp\b"),
+    _pattern(Kind.TEMPORARY, "embed: data dir = ", r"data dir = \S{0,255}/etcd-tmp\b"),
+    _pattern(Kind.NAME, "Starting etcd for "),
     _pattern(Kind.NAME, "starting an etcd server", r"starting an etcd server .*? name=(?P<other>\S+)"),
     _pattern(Kind.NAME, "embed: name = ", r"name = (?P<other>\S+)"),
     _pattern(Kind.CLUSTER, "starting member ", rf"starting member {_MEMBER} in cluster {_OTHER}"),
     _pattern(Kind.CLUSTER, " local member", rf" local member(?=.* local-member-id={_MEMBER})(?=.* cluster-id={_OTHER})"),
+    _pattern(Kind.FORCED, "forcing restart", rf"forcing restart of member {_MEMBER} in cluster {_OTHER}"),
+    _pattern(Kind.FORCED, "forcing restart", rf"forcing restart(?:(?=.* local-member-id={_MEMBER})(?=.* cluster-id={_OTHER}))?"),
     _pattern(Kind.START, "newRaft ", rf"newRaft {_MEMBER} \[peers: \[[^\]]*\], term: {_TERM}(?:{_STORED})?"),
     # hashicorp/raft logs no term here, but one without a configuration has none.
-    _pattern(Kind.START, "initial configuration", r"raft: initial configuration:? index=(?P<term>0\b)?"),
+    _pattern(Kind.START, "initial configuration", r"raft: [Ii]nitial configuration:? \(?index=(?P<term>0\b)?(?P<other>.*)"),
+    _quote(Kind.PEERS, "updating configuration", r"\{Suffrage:.*"),
+    _quote(Kind.PEERS, "pipelining replication", r"\{(?:Voter|Nonvoter) [^}]{1,512}\}"),
+    _quote(Kind.PEERS, "equestVote RPC", r"\{(?:Voter|Nonvoter) [^}]{1,512}\}"),
+    _pattern(Kind.CAMPAIGNS, "is starting a new election", rf"{_MEMBER} (?P<other>is starting a new election) at term"),
+    _quote(Kind.CAMPAIGNS, "Election timeout reached", "", FAILED),
+    _quote(Kind.CAMPAIGNS, "pre-vote campaign failed", "", FAILED),
     _pattern(Kind.ROLE, " became ", rf"{_MEMBER} became (?P<other>follower|(?:pre-)?candidate|leader) at term {_TERM}"),
     _pattern(Kind.UNREACHABLE, " became ", rf"peer (?=became inactive .* peer-id={_OTHER})"),
     _pattern(Kind.UNREACHABLE, " became ", rf"peer {_OTHER} became inactive"),
@@ -76,16 +112,39 @@ PATTERNS = (
     _pattern(Kind.TRUNCATES, "found conflict at index"),
     _pattern(Kind.TRUNCATES, "] restored snapshot ["),
     _pattern(Kind.TRUNCATES, "uncommitted WAL entries"),  # --force-new-cluster
-    _pattern(Kind.CORRUPT, " hash", "found different hash values|found hash mismatch|mismatched hashes|then hashes must match"),
-    _pattern(Kind.CORRUPT, " hash", "failed compaction hash check|Detected compaction hash mismatch"),
-    _pattern(Kind.CORRUPT, "found data inconsistency with peers"),
-    _pattern(Kind.CORRUPT, "CORRUPT", "alarm raised.*CORRUPT|alarm CORRUPT raised"),
-    _pattern(Kind.CORRUPT, "etcdserver: corrupt cluster"),
+    _quote(Kind.CORRUPT, " hash", "found different hash values|found hash mismatch|mismatched hashes|then hashes must match"),
+    _quote(Kind.CORRUPT, " hash", "failed compaction hash check|Detected compaction hash mismatch"),
+    _quote(Kind.CORRUPT, " hash", r"hash \d+ != \w+'s hash \d+|hash \d+ at revision \d+ from member \w+, expected hash \d+"),
+    _quote(Kind.CORRUPT, "found data inconsistency with peers"),
+    _quote(Kind.CORRUPT, "CORRUPT", "(?:alarm raised|due to|alarm activated).{0,160}CORRUPT|alarm CORRUPT raised|ALARM CORRUPT"),
+    _quote(Kind.CORRUPT, "etcdserver: corrupt cluster"),
+    _quote(Kind.LOG_LOST, " is out of range [", r"tocommit\(\d+\) is out of range \[lastIndex\(\d+\)\]", _PANICS),
+    _quote(Kind.LOG_LOST, " is out of range [", r"state\.commit \d+ is out of range \[\d+, \d+\]", _PANICS),
+    _quote(Kind.DAMAGED, "crc mismatch", "wal(?:pb)?: crc mismatch", _BAD_WAL),
+    _quote(
+        Kind.DAMAGED, "wal: ", "wal: (?:max entry size limit exceeded|slice bounds out of range|conflicting metadata)", _BAD_WAL
+    ),
+    _quote(Kind.DAMAGED, "wal: ", "wal: (?:file not found|snapshot not found|snapshot mismatch)", _BAD_WAL),
+    _quote(Kind.DAMAGED, "cannot be repaired", "(?:read (?:WAL|wal)|WAL error).{0,160} cannot be repaired", _BAD_WAL),
+    _quote(Kind.DAMAGED, "failed to repair WAL", "", _BAD_WAL),
+    _quote(Kind.DAMAGED, "crc mismatch", "snap: crc mismatch", _BAD_SNAPSHOT),
+    _quote(Kind.DAMAGED, "snap file is corrupt", "", _BAD_SNAPSHOT),
+    _quote(Kind.DAMAGED, "corrupted snapshot file", "", _BAD_SNAPSHOT),
+    _quote(Kind.DAMAGED, "backend from snapshot", "failed to recover v3 backend from snapshot", _BAD_SNAPSHOT),
+    _quote(Kind.DAMAGED, "backend from snapshot", "recovering backend from snapshot error", _BAD_SNAPSHOT),
+    _quote(Kind.DAMAGED, "snap: snapshot file doesn't exist", "", _BAD_SNAPSHOT),
+    _quote(Kind.DAMAGED, "of the backend is missing", r"database file \(\S{1,255}\) of the backend is missing", _BAD_DATABASE),
+    _quote(
+        Kind.DAMAGED, "open database", "open database.{0,400}(?:invalid database|checksum error|size too small)", _BAD_DATABASE
+    ),
+    _quote(Kind.DAMAGED, "freepages: failed to get all reachable pages", "", _BAD_DATABASE),
+    _quote(Kind.DAMAGED, " already freed", r"page \d+ already freed", _BAD_DATABASE),
+    _quote(Kind.DAMAGED, "panic: ", r"invalid (?:freelist page|page type|meta pages)|Page expected to be: \d+", _BAD_DATABASE),
+    _quote(Kind.DAMAGED, "panic: ", r"page \d+: has unexpected type/flags|above high water mark|cannot free page", _BAD_DATABASE),
     _pattern(Kind.KNOWS, "raft.node: ", rf"{_MEMBER} (?:elected leader|changed leader from {_ID} to) {_OTHER} at term {_TERM}"),
     _pattern(Kind.LOSES, "raft.node: ", rf"{_MEMBER} lost leader {_OTHER} at term {_TERM}"),
     _pattern(Kind.NO_QUORUM, "failed to contact quorum of nodes, stepping down"),
     _pattern(Kind.NO_QUORUM, "stepped down to follower since quorum"),
-    _pattern(Kind.LOG_LOST, ") is out of range [lastIndex(", r"tocommit\(\d+\) is out of range"),
     _pattern(
         Kind.ENTERS,
         "entering ",
@@ -96,6 +155,13 @@ PATTERNS = (
     _pattern(Kind.ACQUIRES, "uccessfully ", rf"uccessfully acquired lease{_LEASE}"),
     _pattern(Kind.RENEWS, "uccessfully ", rf"uccessfully renewed lease{_LEASE}"),
     _pattern(Kind.FAILS, "ailed to renew lease", rf"ailed to renew lease{_LEASE}"),
+    _pattern(Kind.LEASE_ERROR, "rror retrieving ", rf"rror retrieving (?:resource|lease) lock(?:{_LEASE})?"),
+    _pattern(
+        Kind.LEASE_ERROR,
+        "Failed to update l",
+        rf"Failed to update (?:lock|lease)(?! optimistically)(?=[:\"]|.*lock=)(?:{_LEASE})?",
+    ),
+    _pattern(Kind.LEASE_ERROR, "rror initially creating ", rf"creating (?:leader election record|lease lock)(?:{_LEASE})?"),
     _pattern(Kind.WORKS, "uccessfully ", "Successfully bound pod"),
     _pattern(Kind.WORKS, "ttempting to ", "Attempting to (?:bind|schedule) pod"),
     _pattern(Kind.WORKS, "Event occurred", "Event occurred.*(?:SuccessfulCreate|SuccessfulDelete|ScalingReplicaSet)"),
@@ -105,6 +171,16 @@ PATTERNS = (
     _pattern(Kind.STOPS, "Requested to terminate"),
     _pattern(Kind.STOPS, "shutting down", "received (?:signal;|terminated signal,|interrupt signal,) shutting down"),
     _pattern(Kind.STOPS, "Stopping and waiting for leader election runnables"),
+    # Go's runtime starts a line with these words. After others, as in "Observed a panic: ", the process has recovered.
+    _pattern(Kind.CRASHES, "panic: ", rf"""(?<![a-z] )(?<![\w"=])panic: {_REASON}""", _PANICS),
+    _pattern(Kind.CRASHES, "fatal error: ", rf"""(?<![a-z] )(?<![\w"=])fatal error: {_REASON}""", _FATAL),
+    _pattern(Kind.CRASHES, "panic", _LEVEL.format("panic"), _PANICS),
+    _pattern(Kind.CRASHES, "fatal", r'level=fatal msg="(?P<other>(?:[^"\\]|\\.){1,160})', _FATAL),
+    _pattern(Kind.CRASHES, "fatal", _LEVEL.format("fatal"), _FATAL),
+    _pattern(Kind.CRASHES, " C | ", rf"\d C \| {_REASON}", _FATAL),
+    *[_pattern(Kind.CRASHES, month, rf"\bF[01]\d{{3}} [\d:.]{{8,18}} +\d+ \S+\] {_REASON}", _FATAL) for month in ("F0", "F1")],
+    _quote(Kind.CRASHES, "Main process exited", rf"{_DAEMON}\.service: Main process exited, code=\w+, {_STATUS}", "reports"),
+    _quote(Kind.CRASHES, "Killed process ", rf"[Oo]ut of memory: Killed process \d+ \({_DAEMON}\)", "reports"),
     _pattern(
         Kind.HINT,
         "heartbeat on time",
@@ -116,10 +192,13 @@ PATTERNS = (
     _pattern(Kind.HINT, "took too long", "ReadIndex response took too long", "waits for its leader to confirm a read"),
     _pattern(Kind.HINT, "slow fdatasync", rf"slow fdatasync(?:.* took={_DURATION})?", "syncs its disk slowly"),
     _pattern(Kind.HINT, "wal: sync duration of", rf"sync duration of {_DURATION}", "syncs its disk slowly"),
-    _pattern(Kind.HINT, "forcing restart", "", "is restarted with --force-new-cluster"),
-    _pattern(Kind.HINT, "database space exceeded", "", "has exceeded its quota of space"),
+    _pattern(Kind.HINT, "database space exceeded", "", "reports that etcd's database exceeds its quota"),
     _pattern(Kind.HINT, "eartbeat timeout reached", "", "misses its leader's heartbeats"),
-    _pattern(Kind.HINT, "rror retrieving ", "rror retrieving (?:resource|lease) lock", "cannot read its Lease"),
+    _pattern(Kind.HINT, "no leader", "serving /health false; no leader|etcdserver: no leader|no leader at term", _NO_LEADER),
+    _pattern(Kind.HINT, "No cluster leader", "", _NO_LEADER),
+    _pattern(Kind.HINT, "repaired WAL", "", "repairs its write-ahead log, whose last write was incomplete"),
+    _pattern(Kind.HINT, "cluster ID mismatch", "", "has a peer with another cluster id"),
+    _pattern(Kind.HINT, "permanently removed from the cluster", "", "reports that a member was removed from the cluster"),
 )
 _KEYWORDS = tuple({each.keyword.encode(): None for each in PATTERNS})
 _DIGITS = b"0123456789abcdef"

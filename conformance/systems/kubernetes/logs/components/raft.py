@@ -17,10 +17,14 @@ UP_TO_DATE, SAME_HASH = "vote_up_to_date", "same_hash"
 
 @dataclass(slots=True)
 class Outcomes:
-    """`checked` are the properties that could have failed. `obstacles` say why one does not hold although none has."""
+    """`checked` are the properties that could have failed. `obstacles` say why one does not hold although none has.
+
+    `doubts` say why one may be violated, which makes the whole verdict `unknown`.
+    """
 
     checked: set[str] = field(default_factory=set)
     obstacles: dict[str, str] = field(default_factory=dict)
+    doubts: dict[str, str] = field(default_factory=dict)
     violations: list[tuple[Entry, Violation]] = field(default_factory=list)
 
     def violated(self, id_: str, reason: str, *lines: tuple[Entry, str]) -> None:
@@ -59,10 +63,20 @@ def check_cluster(cluster: Cluster, outcomes: Outcomes) -> None:
             _check_terms(cluster.name(member), processes, outcomes)
             _check_votes(cluster, member, outcomes)
             _check_log(cluster.name(member), processes, outcomes)
-    for member, entry in cluster.entries():
-        if entry.kind is Kind.LOG_LOST:
-            reason = f"{cluster.name(member)} has lost entries that it had acknowledged"
-            outcomes.violated(DURABLE, reason, (entry, "its leader commits an index beyond the end of its log"))
+
+
+def check_strangers(clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
+    """Two leaders of a term are in doubt if the logs do not tell whether they are in one cluster of hashicorp/raft."""
+    first: dict[tuple[str, int], tuple[Cluster, Witness]] = {}
+    for cluster in clusters:
+        if not cluster.logger:
+            continue
+        for witness in witnesses(cluster):
+            other, earlier = first.setdefault((cluster.logger, witness.term), (cluster, witness))
+            if other.id != cluster.id and not (other.is_configured and cluster.is_configured):
+                both = f"{other.name(earlier.leader)} and {cluster.name(witness.leader)} both win term {witness.term}"
+                why = f"{both}, but may be in two clusters: add their logs from the start, or check each cluster alone"
+                outcomes.doubts.setdefault(ELECTION_SAFETY, why)
 
 
 def _check_leaders(cluster: Cluster, outcomes: Outcomes) -> None:

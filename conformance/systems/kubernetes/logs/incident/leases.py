@@ -3,16 +3,23 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from itertools import pairwise
 from math import inf
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.components.leases import Belief, overlaps
-from kubeproof.conformance.systems.kubernetes.logs.components.members import OF_LEASES
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
-from kubeproof.conformance.systems.kubernetes.logs.incident.terms import hint_of, mark_of
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Mark, Place, Timeline, Weight, lasting
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import (
+    Band,
+    Mark,
+    Place,
+    Timeline,
+    Weight,
+    lasting,
+    mark_of,
+    short_lease,
+)
 from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure, Unfenced
 
 _UUID = re.compile(r"_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
@@ -23,7 +30,7 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
 
     If the Lease `is_audited`, the audit log tells better who has acquired it.
     """
-    lease, late = _short(beliefs[0].lease), dict(overlaps(beliefs))
+    lease, late = short_lease(beliefs[0].lease), dict(overlaps(beliefs))
     for index, belief in enumerate(beliefs):
         name, first, last = belief.name, belief.first, belief.last
         previous, next_ = beliefs[index - 1] if index else None, beliefs[index + 1] if index + 1 < len(beliefs) else None
@@ -35,8 +42,8 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
                 timeline.add(
                     f"no holder of {lease}", Band(previous.last.time, first.time, "gap", gap, (first.log.path, first.line))
                 )
-        elif previous is not None and previous.last.time <= first.time:
-            what += ", which has logged no exit: it has crashed or was killed" * (previous.name != name)
+        elif previous is not None and previous.last.time <= first.time and previous.name != name:
+            what += ", whose log does not say when it gave the Lease up"
         if first.kind is Kind.ACQUIRES:
             timeline.add(name, mark_of(first, Weight.DRAWN if is_audited else Weight.LEADER, what))
         # A holder that has logged no end has held the Lease until its successor acquired it, at most.
@@ -56,18 +63,9 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
             timeline.add(name, mark_of(belief.restart, Weight.DRAWN, f"{name} restarts"))
 
 
-def draw_hints(logs: Iterable[Log], timeline: Timeline) -> None:
-    """Add what electors have logged about the cause."""
-    for log in logs:
-        if any(each.kind in OF_LEASES for each in log.entries):
-            for entry in log.entries:
-                if entry.kind is Kind.HINT and "Lease" in entry.hint:
-                    timeline.add(log.name, hint_of(log.name, entry))
-
-
 def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
     """Add the holders of one Lease, each from its first renewal to its last."""
-    lease = _short(tenures[0].lease)
+    lease = short_lease(tenures[0].lease)
     for previous, tenure in pairwise([None, *[each for each in tenures if each.holder]]):
         assert tenure is not None
         name, first = _lane(tenure.holder, lease), tenure.first
@@ -82,7 +80,7 @@ def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[
 
 def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
     """Mark the writes of a former leader. The first one gets a sentence, with their number."""
-    lease, lines = _short(unfenced.lease), sorted(unfenced.writes)
+    lease, lines = short_lease(unfenced.lease), sorted(unfenced.writes)
     name = _lane(unfenced.identity, lease) if _UUID.search(unfenced.identity) else unfenced.process
     began = [each.first.time for each in tenures if each.holder == unfenced.holder and each.first.time <= lines[0].time]
     holder = _host(unfenced.holder)
@@ -96,10 +94,6 @@ def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timel
         is_first = line is lines[0]
         what = f"{name} {unfenced.writes[line]}" + (when + count if is_first else f" without Lease {lease}")
         timeline.add(name, Mark(line.time, Weight.WRONG if is_first else Weight.UNFENCED, what, place(line.place)))
-
-
-def _short(lease: str) -> str:
-    return lease.removeprefix("kube-system/")
 
 
 def _host(holder: str) -> str:

@@ -1,8 +1,7 @@
-"""The lanes of a Raft cluster: its leaders, the gaps between them, and what its members have logged about the cause."""
+"""The lanes of a Raft cluster: its leaders, the gaps between them, and the starts and shutdowns of its members."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from itertools import zip_longest
 from math import inf
@@ -11,7 +10,7 @@ from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_
 from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.components.raft import Witness, witnesses
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Mark, Timeline, Weight, lasting
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, lasting, mark_of
 
 LATE_S = 1.5
 """A leader that steps down so long after its successor was elected did not hear of it in time. Some logs have whole seconds."""
@@ -19,17 +18,6 @@ ELECTION_S = 30.0
 """A connection that broke longer before an election is not its cause."""
 
 Entries = Sequence[tuple[str, Entry]]
-
-
-def mark_of(entry: Entry, weight: Weight, what: str) -> Mark:
-    """The mark of a line."""
-    return Mark(entry.time, weight, what, (entry.log.path, entry.line))
-
-
-def hint_of(name: str, entry: Entry) -> Mark:
-    """A line that hints at a cause, with those like it."""
-    details = [re.sub(r"(\.\d)\d+", r"\1", entry.other), f"{entry.count} times" * (entry.count > 1)]
-    return mark_of(entry, Weight.HINT, f"{name} {entry.hint}" + f" ({', '.join(filter(None, details))})" * any(details))
 
 
 def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
@@ -53,9 +41,8 @@ def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:
     for process in cluster.members[member]:
         for entry in process.entries:
             if entry.kind is Kind.START and has_stopped is not None:
-                has_crashed = process.is_etcd and not has_stopped
-                how = " without having logged a shutdown: it has crashed or was killed" if has_crashed else ""
-                timeline.add(name, mark_of(entry, Weight.DRAWN if has_stopped else Weight.FAULT, f"{name} restarts{how}"))
+                # A missing shutdown proves no crash: k3s logs none for its etcd, and an excerpt may lack it.
+                timeline.add(name, mark_of(entry, Weight.DRAWN if has_stopped else Weight.FAULT, f"{name} restarts"))
             elif entry.kind is Kind.START:
                 timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} starts"))
             elif entry.kind is Kind.STOPS:
@@ -64,8 +51,6 @@ def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:
                 timeline.add(name, mark_of(entry, Weight.FAULT, f"{name} steps down: it cannot reach a quorum"))
             elif entry.kind is Kind.UNREACHABLE:
                 timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} loses its connection to {cluster.name(entry.other)}"))
-            elif entry.kind is Kind.HINT:
-                timeline.add(name, hint_of(name, entry))
         has_stopped = any(each.kind is Kind.STOPS for each in process.entries)
 
 

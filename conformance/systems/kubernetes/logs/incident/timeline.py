@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Iterator, Sequence
 from enum import IntEnum
 from math import isfinite
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import is_plausible
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, is_plausible
 
 SENTENCES = 20
 IN_A_LANE = 1000
@@ -21,11 +22,12 @@ class Weight(IntEnum):
     """How much a mark matters. The last two get no sentence; UNFENCED are the further writes of a former leader."""
 
     WRONG = 0
-    LEADER = 1
-    FAULT = 2
-    HINT = 3
-    DRAWN = 4
-    UNFENCED = 5
+    CRASH = 1
+    LEADER = 2
+    FAULT = 3
+    HINT = 4
+    DRAWN = 5
+    UNFENCED = 6
 
 
 class Mark(NamedTuple):
@@ -87,8 +89,33 @@ def _json(item: Mark | Band) -> dict[str, Any]:
     fields = item._asdict()
     fields["file"], fields["line"] = fields.pop("place")
     if isinstance(item, Mark):
-        fields["kind"] = fields.pop("weight").name.lower()
+        weight = fields.pop("weight")
+        fields["kind"] = "fault" if weight is Weight.CRASH else weight.name.lower()
     return fields
+
+
+def mark_of(entry: Entry, weight: Weight, what: str) -> Mark:
+    """The mark of a line."""
+    return Mark(entry.time, weight, what, (entry.log.path, entry.line))
+
+
+def split_runs(entries: Sequence[Entry], pause_s: float) -> Iterator[Sequence[Entry]]:
+    """Split entries wherever the time between two is longer than the pause."""
+    first = 0
+    for index, entry in enumerate(entries):
+        if index + 1 == len(entries) or entries[index + 1].time - entry.time > pause_s:
+            yield entries[first : index + 1]
+            first = index + 1
+
+
+def describe_repeats(run: Sequence[Entry]) -> str:
+    """Say how often a line is repeated, and for how long."""
+    return f"{len(run):,} times in {lasting(run[-1].time - run[0].time)}"
+
+
+def short_lease(lease: str) -> str:
+    """A Lease in a sentence."""
+    return lease.removeprefix("kube-system/")
 
 
 def lasting(seconds: float) -> str:

@@ -1,0 +1,113 @@
+"""Elections that fail: members of Raft that campaign again and again, and candidates that cannot acquire their Lease."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.components.leases import Belief
+from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import FAILED, Kind
+from kubeproof.conformance.systems.kubernetes.logs.components.raft import witnesses
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import (
+    Band,
+    Timeline,
+    Weight,
+    describe_repeats,
+    lasting,
+    mark_of,
+    short_lease,
+    split_runs,
+)
+
+PAUSE_S = 600.0
+"""Attempts with a longer pause between them belong to two outages."""
+
+
+def draw_campaigns(cluster: Cluster, timeline: Timeline) -> None:
+    """Tell of each member's campaigns that have failed. A single one is a split vote, or the end of a log."""
+    won = {witness.term for witness in witnesses(cluster)}
+    for member, processes in cluster.members.items():
+        name = cluster.name(member)
+        entries = [entry for process in processes for entry in process.entries]
+        for lines, end in _find_campaigns(entries, won):
+            for run in split_runs(lines, PAUSE_S):
+                _draw_run(name, run, end if run[-1] is lines[-1] else None, timeline)
+
+
+def _find_campaigns(entries: Iterable[Entry], won: Collection[int]) -> Iterator[tuple[list[Entry], Entry | None]]:
+    """Yield the lines of successive campaigns, and the one from which on the member has a leader."""
+    lines: list[Entry] = []
+    for entry in entries:
+        if entry.kind is Kind.CAMPAIGNS or (entry.kind in (Kind.ROLE, Kind.ENTERS) and entry.other.endswith("candidate")):
+            lines.append(entry)
+        elif lines and _has_leader(entry, lines[0], won):
+            yield lines, entry
+            lines = []
+    if lines:
+        yield lines, None
+
+
+def _has_leader(entry: Entry, first: Entry, won: Collection[int]) -> bool:
+    """etcd also becomes a follower when its pre-vote is rejected, but it stays in its term then."""
+    if entry.kind is Kind.ROLE:
+        return entry.other == "leader" or (entry.term in won and (entry.term or 0) > (first.term or 0))
+    return entry.kind in (Kind.KNOWS, Kind.WINS, Kind.ENTERS)
+
+
+def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Timeline) -> None:
+    # A campaign has several lines, each at most once, and an excerpt may have only some of them.
+    count = max(Counter((entry.kind, entry.other) for entry in run).values())
+    has_failed = any(entry.hint == FAILED for entry in run)
+    if count < (3 if end else 2) and not (has_failed and end is None):
+        return
+    first = run[0]
+    last = end if end is not None and end.time - run[-1].time < PAUSE_S else run[-1]
+    duration = lasting(last.time - first.time)
+    times = f"campaigns {count:,} times in {duration}" if count > 1 else "campaigns"
+    outcome = "is without a leader until the last one ends" if last is end else "is still without a leader: no election succeeds"
+    timeline.add(name, mark_of(first, Weight.LEADER, f"{name} {times} and {outcome}"))
+    timeline.add(name, Band(first.time, last.time, "gap", f"campaigns for {duration}", (first.log.path, first.line)))
+
+
+def draw_lease_errors(logs: Iterable[Log], beliefs: Mapping[str, Sequence[Belief]], timeline: Timeline) -> None:
+    """Tell of the requests for a Lease that have failed, apart for the times in which the process holds it."""
+    for log in logs:
+        errors: dict[tuple[str, int, bool], list[Entry]] = defaultdict(list)
+        latest: dict[str, Entry] = {}
+        lease = ""
+        for entry in log.entries:
+            if entry.kind in (Kind.ACQUIRES, Kind.FAILS) or (entry.kind is Kind.ATTEMPTS and _is_held(latest.get(entry.other))):
+                latest[entry.other] = entry
+            if entry.kind in (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.FAILS, Kind.LEASE_ERROR):
+                lease = entry.other or lease  # Up to 1.34, the error of an update does not name the Lease.
+            if entry.kind is Kind.LEASE_ERROR:
+                since = latest.get(lease)
+                errors[lease, since.line if since else 0, _is_held(since)].append(entry)
+        for (lease, _, is_held), same in errors.items():
+            for run in split_runs(same, PAUSE_S):
+                _draw_errors(log.name, lease, run, beliefs.get(lease, ()), timeline, is_held=is_held)
+
+
+def _is_held(latest: Entry | None) -> bool:
+    return latest is not None and latest.kind is Kind.ACQUIRES
+
+
+def _draw_errors(
+    name: str, lease: str, run: Sequence[Entry], beliefs: Sequence[Belief], timeline: Timeline, *, is_held: bool
+) -> None:
+    first, last = run[0], run[-1]
+    what = f"Lease {short_lease(lease)}" if lease else "its Lease"
+    # The log may start while the process is leader, which only its later failure to renew tells.
+    is_held |= any(each.first.log is first.log and each.first.time <= first.time <= each.last.time for each in beliefs)
+    if is_held or len(run) < 3:
+        repeats = f" ({describe_repeats(run)})" if len(run) > 1 else ""
+        timeline.add(name, mark_of(first, Weight.HINT, f"{name} cannot read or update {what}{repeats}"))
+        return
+    sentence = f"{name} cannot acquire {what}: its requests fail {describe_repeats(run)}"
+    earlier = [belief for belief in beliefs if belief.first.time <= last.time]
+    if not earlier or (earlier[-1].is_given_up and earlier[-1].last.time <= last.time):
+        sentence += ", and these logs have no leader by then"
+    timeline.add(name, mark_of(first, Weight.LEADER, sentence))
+    timeline.add(name, Band(first.time, last.time, "gap", f"cannot acquire {what}", (first.log.path, first.line)))
