@@ -74,7 +74,8 @@ class Topology:
         """For each block those with which it may change places, itself included."""
         self.infos: Memo[tuple[int, int], ObjectInfo] = Memo(self._info)
         """The Node by its number and its phase."""
-        self.limited = [self._differ_in_room(twins) for twins in self.twins]
+        differs = {twins[0]: self._differ_in_room(twins) for block, twins in enumerate(self.twins) if twins[0] == block}
+        self.limited = [differs[twins[0]] for twins in self.twins]
         """For each block whether its nodes are equal only as long as none holds more than `depth` pods."""
         self.depth = likeness.depth
 
@@ -155,8 +156,9 @@ class Topology:
         twins = [[block] for block in range(len(self.members))]
         for alike in self._alike:
             for blocks in zip(*[sorted({*self.block_of[span]}) for _, span in alike], strict=True):
+                shared = [*blocks]
                 for block in blocks:
-                    twins[block] = [*blocks]
+                    twins[block] = shared
         return twins
 
     def _info(self, key: tuple[int, int]) -> ObjectInfo:
