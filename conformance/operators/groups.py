@@ -16,6 +16,7 @@ from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.oracles import request_of, value_of
 from kubeproof.conformance.operators.states import shown
 from kubeproof.conformance.run.verdict import Verdict, shortened
+from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, Concealer
 from kubeproof.conformance.systems.kubernetes.objects.sentences import listed, of_change, sentence
 
 EVENTS_MAX = 400
@@ -128,7 +129,9 @@ def diff(differences: Iterable[Difference]) -> Iterator[str]:
 
 def describe_write(write: RecordedWrite, record: Record) -> Event:
     """Return who has done what to which object."""
-    change = of_change(write.old, write.new)
+    # What an operator writes into a ConfigMap is often the finding. The details of a Secret are omitted below.
+    concealer = Concealer(is_needed=lambda field: field[0] in DATA)
+    change = of_change(write.old and concealer.conceal(write.old), write.new and concealer.conceal(write.new))
     if write.old and not write.new and write.verb in ("update", "patch"):
         finalizers = write.old["metadata"].get("finalizers") or ()
         what = f"the finalizer{'s' * (len(finalizers) > 1)} {listed(finalizers)} from {change.object}, which is then deleted"

@@ -14,6 +14,7 @@ from kubeproof.conformance.operators.masks import Difference, get_value
 from kubeproof.conformance.operators.observation import CREATED, DELETED, Observation
 from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.states import OF_SETUP, ORDER, ROLLOUT, State, Value, has_timed_template, shown
+from kubeproof.conformance.systems.kubernetes.objects.confidential import find_confidential
 from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
 
 NAMED = 2
@@ -216,10 +217,12 @@ def request_of(denied: Denied) -> str:
 
 
 def value_of(difference: Difference, value: Value | None) -> str:
-    """One side of a difference. The data of Secrets are hidden, as `kubectl diff` hides them: the setup may have real ones."""
+    """One side of a difference. The data of Secrets and confidential fields are hidden: the setup may have real ones."""
     if value is None:
         return "unchanged" if difference.object.endswith(OF_SETUP) else "absent"
-    if difference.object.startswith("Secret ") and difference.path[0] == "data" and value not in ("", RENEWED, NOT_RENEWED):
+    is_secret = difference.object.startswith("Secret ") and difference.path[0] == "data"
+    is_confidential = find_confidential([key for key in difference.path if not key.startswith("[")])
+    if (is_secret or is_confidential) and value not in ("", RENEWED, NOT_RENEWED):
         return f"<hidden, {'expected' if value == difference.expected else 'different'}>"
     return value if isinstance(value, str) and value else json.dumps(value)
 

@@ -65,6 +65,13 @@ class Invariant:
             return False
         return True
 
+    def may_read(self, field: str, key: str | None = None) -> bool:
+        """Whether it names a field, and either names a key in it or computes some key."""
+        nodes = [*_tree(self.expression)[0].walk()]
+        names = {node.name for node in nodes if node.kind == "select"}
+        names |= {node.value for node in nodes if isinstance(node.value, str)}
+        return field in names and (key is None or key in names or any(map(_computes_key, nodes)))
+
     def resolved(self, kinds: Iterable[Kind]) -> Invariant:
         """Find the kinds that the expression names among these, and check its fields. Raises InvalidInput."""
         known = [*kinds]
@@ -166,6 +173,13 @@ def _tree(expression: str) -> tuple[Node, tuple[str, ...]]:
             node.kind, node.name, node.parts = "variable", _variable(name), []
             names[name] = True
     return tree, tuple(names)
+
+
+def _computes_key(node: Node) -> bool:
+    """Whether a node is a[k] with a variable key, or a loop over keys and values."""
+    if node.kind == "loop":
+        return len(node.names) > 1
+    return node.name in ("_[_]", "_[?_]") and node.parts[1].kind != "literal"
 
 
 def _variable(name: str) -> str:

@@ -13,6 +13,7 @@ from uuid import UUID
 
 import pytest
 
+from kubeproof.conformance.operators.groups import describe_write, diff
 from kubeproof.conformance.operators.harness.inputs import Fault, OperatorTest, Step
 from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Denied, Ending, Key, Record, RecordedWrite
 from kubeproof.conformance.operators.oracles import Finding, Oracles
@@ -515,3 +516,18 @@ def test_a_wrong_status_is_a_finding_of_its_own_behind_a_missing_object() -> Non
     [status] = oracles_of(story).behind(missing)
     assert status.effect == "after step 1, status.phase of Shop a is Failed, not Ready"
     assert not oracles_of(story).behind(status)
+
+
+def test_confidential_values_are_compared_but_hidden() -> None:
+    def story(it: History, is_test: bool) -> None:
+        for password in ("CANARY0", "CANARY1" if is_test else "CANARY2"):
+            container = {"name": "a", "args": [password], "env": [{"name": "PASSWORD", "value": password}]}
+            annotations = {"kubectl.kubernetes.io/last-applied-configuration": password}
+            it.put("Pod", "a", {"annotations": annotations}, spec={"containers": [container]})
+
+    [finding] = findings(story)
+    record = recorded(story, 0)
+    text = "\n".join([finding.effect, *diff(finding.differences), describe_write(record.writes[-1], record).text])
+    assert "CANARY" not in text
+    assert "+   spec.containers[a].env[PASSWORD].value: <hidden, different>" in text
+    assert "last-applied-configuration: <hidden 1> -> <hidden 2>" in text

@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED
 from kubeproof.conformance.systems.kubernetes.inputs.fields import keys_of, unknown_fields
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
 from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
+from kubeproof.conformance.systems.kubernetes.objects.confidential import find_confidential
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER
 from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, repeated_keys, type_of
@@ -111,7 +112,10 @@ class Decoder:
             value, problems = decode(manifest.value, kind.api_version, kind.name)
         except NotDecodable as error:
             problem = f"{error.path.removeprefix('.')}: {UNRENDERED}" if "{{" in str(error) else str(error)
-            raise manifest.invalid(problem, *keys_of(error.path, manifest.value)) from None
+            keys = keys_of(error.path, manifest.value)
+            if find_confidential([key for key in keys if isinstance(key, str)]):
+                problem = problem.partition(", found ")[0]
+            raise manifest.invalid(problem, *keys) from None
         metadata = value["metadata"]
         is_saved = _is_saved(value)
         if problems:

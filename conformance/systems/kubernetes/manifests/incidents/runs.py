@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, changes, ending, named, told
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Change, Problem, Scores
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 
 OBJECT, OLD_OBJECT, START, STEP, VIOLATION = "object", "old_object", "start", "step", "violation"
@@ -79,7 +80,7 @@ class Retraced(NamedTuple):
 
 
 def write(file: LineSink, source: str, problem: Problem, counterexample: Counterexample, places: Sequence[Place]) -> None:
-    """Write the Run of a counterexample."""
+    """Write the Run of a counterexample. It has confidential values only if an invariant may read them."""
     violation = counterexample.violation
     options = _Options(
         counterexample.event,
@@ -94,8 +95,9 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
         tuple(places),
         problem.change,
     )
+    concealer = Concealer(lambda field: any(each.may_read(*field) for each in problem.invariants))
     objects = [
-        Event(action=action, actor="input", args={"object": value, SENTENCE: named(ref_of(value))})
+        Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: named(ref_of(value))})
         for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects))
         for value in values
     ]

@@ -1,0 +1,62 @@
+"""The fields of objects that often have passwords, and that Runs and reports therefore hide."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+
+NAMED_VALUES = frozenset({"env", "extraEnv", "extraEnvVars", "httpHeaders"})
+"""The lists whose items have a name and a value. Custom resources have those that start with `extra`."""
+COMMAND_LINES = frozenset({"args", "command", "extraArgs"})
+DATA = frozenset({"data", "binaryData", "stringData"})
+COPY = re.compile(r"last-applied|last-handled|/original$|/applied$")
+"""The annotations in which kubectl, kopf, kapp and Rancher keep a copy of the whole object."""
+
+Field = tuple[str, ...]
+"""The last names on the way to a value, such as ("env", "value")."""
+
+
+def find_confidential(keys: Sequence[str]) -> Field | None:
+    """Return the confidential field at the end of a path, if there is one. The path omits the positions in lists."""
+    parent, last = ("", "", *keys)[-2:]
+    if (parent in NAMED_VALUES and last == "value") or (parent == "annotations" and COPY.search(last)):
+        return parent, last
+    return (last,) if last in COMMAND_LINES else None
+
+
+class Concealer:
+    """Replaces confidential texts by `<hidden 1>`, `<hidden 2>` and so on, unless their field `is_needed`.
+
+    Equal texts get equal numbers, so two pod templates differ afterwards exactly if they did before. A digest would do that,
+    too, but a short password can be guessed from it.
+    """
+
+    def __init__(self, is_needed: Callable[[Field], bool]) -> None:
+        self._is_needed = is_needed
+        self._numbers: dict[str, int] = {}
+
+    def conceal(self, value: Json) -> Json:
+        """Return a copy of an object without its confidential texts."""
+        concealed: Json = self._conceal(value, ())
+        if value.get("kind") in ("ConfigMap", "Secret"):
+            for name in sorted(DATA & value.keys()):
+                if value[name] and not self._is_needed((name,)):
+                    concealed[name] = {key: self._replace(text) for key, text in value[name].items()}
+        return concealed
+
+    def _conceal(self, value: Any, keys: tuple[str, ...], *, is_item: bool = False) -> Any:
+        if isinstance(value, dict):
+            return {key: self._conceal(each, (*keys[-1:], key)) for key, each in value.items()}
+        if isinstance(value, list):
+            return [self._conceal(each, keys, is_item=True) for each in value]
+        field = find_confidential(keys)
+        is_label = keys[-1] in COMMAND_LINES and not is_item  # A label or a selector may be called `command`, too.
+        return self._replace(value) if field and not is_label and not self._is_needed(field) else value
+
+    def _replace(self, text: Any) -> Any:
+        if not (text and isinstance(text, str)):
+            return text
+        return f"<hidden {self._numbers.setdefault(text, len(self._numbers) + 1)}>"

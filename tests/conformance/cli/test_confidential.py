@@ -1,0 +1,124 @@
+"""Values that often are passwords stay out of everything that `kubeproof manifests` and `kubeproof schedule` write."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from kubeproof.conformance.cli.main import cli
+
+LABELS = {"app": "web", "env": "prod", "command": "serve"}
+OUTPUT = ["--json", "--report", "out/page.html", "--sarif", "out/a.sarif", "--junit", "out/a.xml"]
+MAP = {
+    "apiVersion": "v1",
+    "kind": "ConfigMap",
+    "metadata": {"name": "settings"},
+    "data": {"url": "CANARYdata"},
+    "binaryData": {"key": "CANARYbinary"},
+}
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def build_workload(password="CANARYenv", kind="Deployment"):
+    """Return a workload whose rollout never ends on two nodes."""
+    container = {
+        "name": "web",
+        "image": "web",
+        "command": ["CANARYcommand"],
+        "args": ["--token", "CANARYargs"],
+        "env": [{"name": "PASSWORD", "value": password}],
+        "livenessProbe": {"httpGet": {"port": 80, "httpHeaders": [{"name": "Authorization", "value": "CANARYheader"}]}},
+        "lifecycle": {"preStop": {"exec": {"command": ["CANARYhook"]}}},
+    }
+    term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": LABELS}}
+    pod = {
+        "containers": [container],
+        "initContainers": [{"name": "init", "image": "init", "args": ["CANARYinit"]}],
+        "affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}},
+    }
+    spec = {"replicas": 2, "selector": {"matchLabels": LABELS}, "template": {"metadata": {"labels": LABELS}, "spec": pod}}
+    annotations = {"kubectl.kubernetes.io/last-applied-configuration": json.dumps({"spec": spec})}
+    return {"apiVersion": "apps/v1", "kind": kind, "metadata": {"name": "web", "annotations": annotations}, "spec": spec}
+
+
+def invoke(*arguments):
+    """Return the exit code, and all that the command has printed and written."""
+    done = CliRunner().invoke(cli, arguments, standalone_mode=False, catch_exceptions=False)
+    return done.return_value, done.output + "".join(each.read_text() for each in Path().glob("out/*"))
+
+
+def explore(objects, *options):
+    """Find a violation, and replay its Runs. Returns all output."""
+    Path("new.json").write_text(json.dumps(objects))
+    code, text = invoke("manifests", "new.json", "--nodes", "2", "--jobs", "1", "--event", "rollout", "--out", "out", *options)
+    runs = [str(each) for each in Path().glob("out/*.ndjson")]
+    assert (code, invoke("replay", *runs)[0]) == (1, 1), text
+    return text
+
+
+def test_no_output_has_a_value():
+    text = explore([build_workload(), MAP], "--always", 'maps=objects("configmaps").size() < 9', *OUTPUT)
+    assert "CANARY" not in text
+    assert "PASSWORD" in text
+
+
+def test_a_changed_value_is_still_a_rollout():
+    Path("old.json").write_text(json.dumps(build_workload("CANARYold")))
+    assert "CANARY" not in explore([build_workload()], "--from", "old.json", *OUTPUT)
+
+
+@pytest.mark.parametrize(
+    ("expression", "kept"),
+    [
+        ('objects("pods").all(p, p.spec.containers[0].env.all(e, e.value.startsWith("x")))', {"env"}),
+        ('objects("pods").all(p, p.spec.containers[0].env.all(e, e.name != "PASSWORD"))', set()),
+        ('objects("pods").all(p, p.spec.containers[0].?args.orValue([]).all(a, a != "--token"))', {"args"}),
+        ('objects("configmaps").all(m, m.data.url.size() > 10)', {"data"}),
+    ],
+)
+def test_a_run_keeps_what_an_invariant_reads(expression, kept):
+    text = explore([build_workload(), MAP], "--always", f"own={expression}", "--no-suggestions")
+    assert [*Path().glob("out/*-own-*")]
+    assert {name for name in ("env", "args", "command", "header", "data", "binary") if f"CANARY{name}" in text} == kept
+
+
+def build_job(password):
+    job = build_workload(password, "Job") | {"apiVersion": "batch/v1"}
+    job["spec"] = {"template": job["spec"]["template"]}
+    job["spec"]["template"]["spec"]["restartPolicy"] = "Never"
+    return job
+
+
+def build_pod(password):
+    template = build_workload(password)["spec"]["template"]
+    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": template["spec"]}
+
+
+@pytest.mark.parametrize("build", [build_job, build_pod])
+def test_a_rejected_update_quotes_no_value(build):
+    Path("old.json").write_text(json.dumps(build("CANARYold")))
+    Path("new.json").write_text(json.dumps(build("CANARYnew")))
+    code, text = invoke("manifests", "new.json", "--from", "old.json", *OUTPUT)
+    assert (code, "CANARY" in text) == (3, False), text
+
+
+@pytest.mark.parametrize("value", [73519, ["CANARY"]])
+def test_a_value_of_a_wrong_type_is_not_quoted(value):
+    Path("new.json").write_text(json.dumps(build_workload(value)))
+    code, text = invoke("manifests", "new.json")
+    assert (code, "CANARY" in text or "73519" in text) == (3, False), text
+
+
+def test_schedule_writes_no_value():
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "a"}, "status": {"allocatable": {"pods": "1"}}}
+    Path("node.json").write_text(json.dumps(node))
+    Path("web.json").write_text(json.dumps(build_workload()))
+    code, text = invoke("schedule", "--cluster", "node.json", "--pod", "web.json", *OUTPUT)
+    assert (code, "CANARY" in text) == (1, False), text
