@@ -14,8 +14,9 @@ import pytest
 
 from kubeproof.conformance.explore import asking, known_steps, saving
 from kubeproof.conformance.explore.asking import Answer, Askers, Query
+from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Event, Message, Model, Step
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios import explore as scenarios
 from kubeproof.conformance.scenarios.explore import How, explore
@@ -58,10 +59,18 @@ def test_a_search_that_was_killed_goes_on(tmp_path: Path) -> None:
     finally:
         child.send_signal(signal.SIGKILL)
         child.wait()
-    how = How(checkpoint=tmp_path, checkpoint_every_s=0)
-    result = explore("two-phase-commit", ("managers=9",), Limits(time_limit_s=1.5), how)
+    depths = []
+
+    def stop_after_a_level(exploration: Exploration) -> None:
+        depths.append(exploration.statistics.depth)
+        if len(depths) == 2:
+            raise LimitReached("one level is enough")
+
+    how = How(checkpoint=tmp_path, checkpoint_every_s=0, progress=stop_after_a_level)
+    result = explore("two-phase-commit", ("managers=9",), Limits(), how)
     assert (result.verdict, result.details["resumed"]) == (Verdict.UNKNOWN, True)
-    assert int(str(result.details["depth"])) > 0
+    assert result.details["depth"] == depths[0] + 1
+    assert result.details["levels"][:2] == [1, 19]
 
 
 def test_what_a_kill_leaves_while_saving_is_removed(tmp_path: Path) -> None:
