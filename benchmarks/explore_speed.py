@@ -16,6 +16,7 @@ import time
 from collections.abc import Callable
 
 from benchmarks import ongardie_raft
+from kubeproof.conformance.explore.compiled.compiling import machine_code
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.run.limits import LimitReached, Limits, resident_mb
@@ -50,6 +51,7 @@ def measure(model: Model, threads: int) -> tuple[float, str]:
     )
 
 
+@machine_code()
 def speed() -> None:
     """Print one line a model and number of threads."""
     Exploration(raft.model(2, terms=1, messages=2), Limits()).run()  # compiles

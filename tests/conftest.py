@@ -15,10 +15,12 @@ settings.load_profile("untimed")
 @pytest.fixture(scope="session")
 def compiled_search() -> None:
     """Compile the search, for tests that compare what programs print: the first to compile it says so."""
+    from kubeproof.conformance.explore.compiled.compiling import machine_code
     from kubeproof.conformance.run.limits import Limits
     from kubeproof.conformance.scenarios.explore import explore
 
-    explore("two-phase-commit", (), Limits())
+    with machine_code():
+        explore("two-phase-commit", (), Limits())
 
 
 def pytest_terminal_summary(terminalreporter) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled
+from kubeproof.conformance.explore.compiled.hashing import budget_word
 from kubeproof.conformance.explore.compiled.tables import Ints, Words
 from kubeproof.conformance.explore.plain import Budgets, less, unknown_bound, unknown_budget
 from kubeproof.conformance.explore.system import LINK, MESSAGES, Costs, budgets_of
@@ -33,7 +33,7 @@ class BudgetTable:
         self._ids = {self.left[0]: self.FIRST}
         self.after_cost: Ints = np.array([self._after(budget) for budget in self.left], np.int32)  # `left` grows meanwhile
         numbers = range(len(self.left))
-        self.words: Words = np.array([compiled.hashing.budget_word(np.int64(number)) for number in numbers], np.uint64)
+        self.words: Words = np.array([budget_word(np.int64(number)) for number in numbers], np.uint64)
 
     def _after(self, budget: Budgets) -> list[int]:
         rests = [*[None for _ in self.bounds], *[less(budget, place) for place in range(len(budget))]]

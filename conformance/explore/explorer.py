@@ -13,8 +13,9 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled, liveness
+from kubeproof.conformance.explore import liveness
 from kubeproof.conformance.explore.budgets import BudgetTable
+from kubeproof.conformance.explore.compiled.rows import note_first
 from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, Fingerprints, Ints, Numbers
 from kubeproof.conformance.explore.frontier import PIECE, Chunks, Frontier, Store
 from kubeproof.conformance.explore.judge import DEADLOCK, Broken, Judge
@@ -85,7 +86,7 @@ class Exploration:
         self._properties = Judge(model, self.steps.ids)
         self._workers = [Worker(number, model, world, self._properties) for number in range(1 if numbered else threads)]
         self._learner = Learner(model, self.steps, threads)
-        self._seen = Seen(numbered=numbered)
+        self._seen = Seen(numbered=numbered, states=2 * len(self._workers) * FOUND_MAX)
         self._frontier: Frontier
         if numbered:
             self._frontier = self.stored = Store(width)
@@ -189,7 +190,7 @@ class Exploration:
             row[0, component] = self.steps.local_id(component, state)
         row[0, self._components] = BudgetTable.FIRST
         room.parents[0], room.reached[0] = -1, 0
-        compiled.rows.note_first(self._world, self.steps.table(), row[0], self._seen.table, self._seen.numbers)
+        note_first(self._world, self.steps.table(), row[0], self._seen.table, self._seen.numbers)
         self._frontier.keep(0, 1)
         self.statistics.distinct = 1
         self.statistics.levels.append(1)

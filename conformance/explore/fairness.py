@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from kubeproof.conformance.explore import compiled
+from kubeproof.conformance.explore.compiled.graph import way_between
 from kubeproof.conformance.explore.compiled.tables import Ints, Numbers
 from kubeproof.conformance.explore.local_steps import LocalSteps
 from kubeproof.conformance.explore.plain import RECEIVE, GlobalState, Move, UnderWay, is_inside, moves, take
@@ -85,13 +85,13 @@ def round_trip(first: Numbers, targets: Ints, members: Marks, wanted: Sequence[D
             goals = duty.idle.copy()
             goals[[source for source, _ in duty.edges]] = True
             if not goals[way[-1]]:
-                way += compiled.graph.way_between(first, targets, members, way[-1], goals).tolist()[1:]
+                way += way_between(first, targets, members, way[-1], goals).tolist()[1:]
             if not duty.idle[way[-1]]:
                 way.append(next(target for source, target in duty.edges if source == way[-1]))
     if len(way) == 1 or way[-1] != begin:
         back = np.zeros_like(members)
         back[begin] = True
-        way += compiled.graph.way_between(first, targets, members, way[-1], back).tolist()[1:]
+        way += way_between(first, targets, members, way[-1], back).tolist()[1:]
     return way
 
 

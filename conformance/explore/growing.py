@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled
+from kubeproof.conformance.explore.compiled.hashing import copy_keys, copy_table
 from kubeproof.conformance.explore.compiled.tables import Ints, Words
 
 
@@ -76,7 +76,7 @@ class Table:
         """Grow until this many entries fill at most half of the table."""
         while 2 * entries > len(self.keys):
             keys, values = np.zeros(2 * len(self.keys), np.uint64), np.zeros(2 * len(self.keys), np.int32)
-            compiled.hashing.copy_table(self.keys, self.values, keys, values)
+            copy_table(self.keys, self.values, keys, values)
             self.keys, self.values = keys, values
 
 
@@ -91,5 +91,5 @@ class Keys:
         """Grow until this many further keys fill at most half of the table."""
         while 2 * (self.count + more) > len(self.keys):
             keys = np.zeros(2 * len(self.keys), np.uint64)
-            compiled.hashing.copy_keys(self.keys, keys)
+            copy_keys(self.keys, keys)
             self.keys = keys

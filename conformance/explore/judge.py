@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled
+from kubeproof.conformance.explore.compiled.judging import add_new, unjudged
 from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, Asked, Ints, Words
 from kubeproof.conformance.explore.growing import Keys
 from kubeproof.conformance.explore.numbering import Numbering
@@ -87,11 +87,11 @@ class Combinations:
         new: list[tuple[Ints, Ints]] = []
         stopped = 0
         while stopped < len(rows):
-            count, stopped = compiled.judging.unjudged(rows, changed, stopped, asked, judged.keys, found, words)
+            count, stopped = unjudged(rows, changed, stopped, asked, judged.keys, found, words)
             if count:
                 with self._lock:
                     judged.make_room(count)
-                    count = compiled.judging.add_new(judged.keys, found, words, count)
+                    count = add_new(judged.keys, found, words, count)
                     judged.count += count
                 new += _by_columns(asked, rows, *found[:count].T)
         return new

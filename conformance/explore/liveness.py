@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled
+from kubeproof.conformance.explore.compiled.graph import by_source, components, reachable, way_between
 from kubeproof.conformance.explore.compiled.tables import Ints, Numbers
 from kubeproof.conformance.explore.fairness import Marks, classes_of, duties, fair_component, is_fair, round_trip
 from kubeproof.conformance.explore.graph import Graph, Way, way_along, way_to
@@ -65,8 +65,8 @@ def unrecoverable(exploration: Graph, wanted: Recoverable) -> Way | None:
     steps = exploration.steps
     allowed = ~np.isin(steps.costs(via), steps.budgets.costs_with(wanted.without))
     goal = marks(exploration, wanted.goal, wanted.id)
-    first, targets = compiled.graph.by_source(target[allowed], source[allowed], len(goal))
-    stuck = marks(exploration, wanted.when, wanted.id) & ~compiled.graph.reachable(first, targets, goal)
+    first, targets = by_source(target[allowed], source[allowed], len(goal))
+    stuck = marks(exploration, wanted.when, wanted.id) & ~reachable(first, targets, goal)
     return way_to(exploration, int(np.argmax(stuck))) if stuck.any() else None
 
 
@@ -76,14 +76,14 @@ def never(exploration: Graph, wanted: Eventually) -> Lasso | None:
         raise ValueError("fair runs are looked for among all states, not only among one of each orbit")
     source, target, via = exploration.edges
     elsewhere = ~marks(exploration, wanted.goal, wanted.id)
-    first, targets = compiled.graph.by_source(source, target, len(elsewhere))
+    first, targets = by_source(source, target, len(elsewhere))
     between = elsewhere[source] & elsewhere[target]
-    inner_first, inner_targets = compiled.graph.by_source(source[between], target[between], len(elsewhere))
-    inside = compiled.graph.reachable(inner_first, inner_targets, elsewhere & marks(exploration, wanted.when, wanted.id))
+    inner_first, inner_targets = by_source(source[between], target[between], len(elsewhere))
+    inside = reachable(inner_first, inner_targets, elsewhere & marks(exploration, wanted.when, wanted.id))
     for state in exploration.ended:
         if inside[state]:
             return Lasso(_way_within(exploration, first, targets, wanted, inside, state), [])
-    component = compiled.graph.components(inner_first, inner_targets, inside)
+    component = components(inner_first, inner_targets, inside)
     classes = classes_of(exploration.steps, via, wanted.unfair)
     fair = fair_component(component, source, target, classes)
     if fair is None:
@@ -121,7 +121,7 @@ def _way_within(exploration: Graph, first: Numbers, targets: Ints, wanted: Event
     for at in begin.tolist():
         if at == state:
             return way_to(exploration, state)
-        between = compiled.graph.way_between(first, targets, inside, at, goal).tolist()
+        between = way_between(first, targets, inside, at, goal).tolist()
         if between:
             return way_to(exploration, at) + way_along(exploration, between)
     raise AssertionError("a state that can be reached cannot be reached")

@@ -10,9 +10,9 @@ from collections.abc import Hashable, Iterator, Sequence
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled
 from kubeproof.conformance.explore.asking import Answer, Askers, Query
 from kubeproof.conformance.explore.budgets import NO_COST, BudgetTable
+from kubeproof.conformance.explore.compiled.hashing import add_words, put_pairs
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
     COST,
@@ -142,7 +142,7 @@ class LocalSteps:
         self._pair_count += len(received)
         self._pairs.make_room(self._pair_count)
         if received:
-            compiled.hashing.put_pairs(self._pairs.keys, self._pairs.values, np.array(received, np.int32))
+            put_pairs(self._pairs.keys, self._pairs.values, np.array(received, np.int32))
 
     def _query(self, local: int, message: int) -> Query:
         component, state = self.ids.locals[local]
@@ -211,7 +211,7 @@ class LocalSteps:
             self._step_words.reserve(last - 1)
             is_kept = self._model.network is Network.KEPT
             words = self.ids.local_words.array, self.ids.message_words.array, self._step_words.array[first:last]
-            compiled.hashing.add_words(self._steps.array[first:last], self._sends.array, is_kept, *words)
+            add_words(self._steps.array[first:last], self._sends.array, is_kept, *words)
 
     # ---- export and restore
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled
+from kubeproof.conformance.explore.compiled.hashing import local_word, message_word
 from kubeproof.conformance.explore.growing import Growing
 from kubeproof.conformance.explore.interning import Interned
 from kubeproof.conformance.explore.plain import ANYBODY, UnderWay
@@ -74,7 +74,7 @@ class Numbering:
             return
         component, state = self.locals[local]
         images = [self.local_id(permutation[component], self._renamed(state, permutation)) for permutation in self._permutations]
-        self._set_words(self.local_words, images, compiled.hashing.local_word)
+        self._set_words(self.local_words, images, local_word)
 
     def _add_messages(self, message: Message, sender: int) -> int:
         images = []
@@ -83,7 +83,7 @@ class Numbering:
             renamed = Message(permutation[to], self._renamed(body, permutation), synchronous)
             renamed_sender = sender if sender == ANYBODY else permutation[sender]
             images.append(self._number_message(renamed, renamed_sender))
-        self._set_words(self.message_words, images, compiled.hashing.message_word)
+        self._set_words(self.message_words, images, message_word)
         return images[0]
 
     def _number_message(self, message: Message, sender: int) -> int:

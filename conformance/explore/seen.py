@@ -17,7 +17,7 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled
+from kubeproof.conformance.explore.compiled.seen import copy_lines, copy_numbered, copy_words
 from kubeproof.conformance.explore.compiled.tables import LINE, OVERHANG, SHORT_LINE, Fingerprints, Ints, Words
 
 SLOTS_MIN = 1 << 20
@@ -45,9 +45,13 @@ class Seen:
     A table with shortened fingerprints takes 6.4 bytes a state when it is full, and 8 when it has just grown.
     """
 
-    def __init__(self, *, numbered: bool = False) -> None:
+    def __init__(self, *, numbered: bool = False, states: int = 0) -> None:
+        """Start with an empty table in which so many states fit."""
         self._is_numbered = numbered
-        self._make(SLOTS_MIN)
+        slots = SLOTS_MIN
+        while slots * LOAD_MAX <= states:
+            slots = grown(slots)
+        self._make(slots)
 
     def _make(self, slots: int) -> None:
         """Begin with an empty table in the memory of so many slots."""
@@ -85,16 +89,16 @@ class Seen:
         (words, lines), numbers = self._memory, self.numbers
         self._make(slots)
 
-        def copy_lines(start: int, piece: Words) -> None:
-            compiled.seen.copy_lines(piece, start // LINE, len(lines.words) // LINE, self.table)
+        def move_lines(start: int, piece: Words) -> None:
+            copy_lines(piece, start // LINE, len(lines.words) // LINE, self.table)
 
-        def copy_words(start: int, piece: Words) -> None:
+        def move_words(start: int, piece: Words) -> None:
             if self._is_numbered:
-                compiled.seen.copy_numbered(piece, numbers[start:], self.table.words, self.numbers)
+                copy_numbered(piece, numbers[start:], self.table.words, self.numbers)
             else:
-                compiled.seen.copy_words(piece, self.table)
+                copy_words(piece, self.table)
 
-        for memory, copy in ((lines, copy_lines), (words, copy_words)):
+        for memory, copy in ((lines, move_lines), (words, move_words)):
             deque(each(partial(memory.release, copy), memory.starts), maxlen=0)
 
 

@@ -10,7 +10,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from kubeproof.conformance.explore import compiled, plain
+from kubeproof.conformance.explore import plain
+from kubeproof.conformance.explore.compiled.graph import by_source, components, reachable, way_between
 from kubeproof.conformance.explore.compiled.tables import Ints
 from kubeproof.conformance.explore.fairness import Duty, Marks, duties, fair_component, round_trip
 from kubeproof.conformance.explore.graph import Way
@@ -181,8 +182,8 @@ class StateGraph:
     def mark_reachable(self, begin: Marks) -> Marks:
         """Return for each state whether it is one of these, or can be reached from one."""
         source, target, _ = self._columns
-        first, targets = compiled.graph.by_source(source[target != OUTSIDE], target[target != OUTSIDE], len(begin))
-        reached: Marks = compiled.graph.reachable(first, targets, begin)
+        first, targets = by_source(source[target != OUTSIDE], target[target != OUTSIDE], len(begin))
+        reached: Marks = reachable(first, targets, begin)
         return reached
 
     def find_fair_run(self, runs: Runs) -> tuple[list[Edge], list[Edge]] | None:
@@ -195,11 +196,11 @@ class StateGraph:
         source = np.concatenate([source, every])
         target = np.concatenate([np.where(stays, target, count), every]).astype(np.int32)
         classes = np.concatenate([np.where(runs.obligatory, classes, -1), np.full(count, -1)]).astype(np.int32)
-        first, targets = compiled.graph.by_source(source, target, count + 1)
+        first, targets = by_source(source, target, count + 1)
         begin = np.append(runs.begin & runs.inside, False)
         recurring = np.append(runs.recurring, False)
-        inside = compiled.graph.reachable(first, targets, begin) & np.append(runs.inside, False)
-        component = compiled.graph.components(first, targets, inside)
+        inside = reachable(first, targets, begin) & np.append(runs.inside, False)
+        component = components(first, targets, inside)
         component[~np.isin(component, component[recurring])] = -1
         fair = fair_component(component, source, target, classes) if (component >= 0).any() else None
         if fair is None:
@@ -207,9 +208,9 @@ class StateGraph:
         members = component == fair
         loop = round_trip(first, targets, members, [*duties(members, source, target, classes), Duty(recurring, set())])
         is_entry = np.arange(count + 1) == loop[0]
-        can_enter = compiled.graph.reachable(*compiled.graph.by_source(target, source, count + 1), is_entry)
+        can_enter = reachable(*by_source(target, source, count + 1), is_entry)
         start = loop[0] if begin[loop[0]] else int(np.argmax(begin & can_enter))
-        between = [] if start == loop[0] else compiled.graph.way_between(first, targets, inside, start, is_entry).tolist()
+        between = [] if start == loop[0] else way_between(first, targets, inside, start, is_entry).tolist()
         # Of parallel edges, the obligatory one is chosen.
         choice = {edge[:2]: edge for edge, is_kept in zip(self.edges, stays, strict=True) if is_kept and edge[0] != edge[1]}
         choice |= {edge[:2]: edge for edge, is_kept in zip(self.edges, stays & runs.obligatory, strict=True) if is_kept}

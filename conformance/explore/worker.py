@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from kubeproof.conformance.explore import compiled
+from kubeproof.conformance.explore.compiled.kernel import expand, expand_simple
 from kubeproof.conformance.explore.compiled.tables import (
     BATCH,
     ENDLESS,
@@ -113,7 +113,7 @@ class Worker:
         if self._world.numbered:
             self._make_room_for_edges(FOUND_AT_ONCE + most)
         if known.events is not None and self._is_simple:
-            count, stopped = compiled.kernel.expand_simple(
+            count, stopped = expand_simple(
                 self._world,
                 rows,
                 piece.reached,
@@ -128,7 +128,7 @@ class Worker:
                 self.taken,
             )
         else:
-            count, stopped = compiled.kernel.expand(
+            count, stopped = expand(
                 self._world,
                 rows,
                 task.todo,

@@ -1,7 +1,9 @@
 """Compiles functions, and caches their machine code between runs.
 
 For each function, numba detects changes of the function's own file only, not of the files with the functions that it calls.
-The cache folder is therefore named by a digest of all sources that the machine code depends on. (Its own keys have CPU features.)
+The cache folder is therefore named by a digest of all sources that the machine code depends on.
+
+Nothing here imports numba before a function is decorated: that takes longer than most commands run.
 """
 
 from __future__ import annotations
@@ -14,17 +16,12 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property
 from hashlib import sha256
+from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
-import llvmlite
-import numba
-import numpy as np
-from numba.core import event
-
 from kubeproof.conformance.run.cache import cache_folder
 
-config: Any = numba.config
 FOLDERS_MAX = 16
 """The maximum number of folders in one place, two megabytes each. The most recently used ones are kept."""
 IS_CHECKOUT = (Path(__file__).parents[2] / "tests").is_dir()
@@ -41,10 +38,16 @@ class Compiler:
         self._others = others
         self._module, self._work = module, work
         self._is_announced = False
-        event.register("numba:compile", _Compilations(self))  # type: ignore[no-untyped-call]
+        self._is_listening = False
 
     def __call__(self, **options: Any) -> Callable[[Callable[..., Any]], Any]:
         """Decorate functions that are compiled on the first call, or read from the cache."""
+        import numba
+
+        config: Any = numba.config
+        if not self._is_listening:
+            self._is_listening = True
+            _listen(self)
 
         def decorated(function: Callable[..., Any]) -> Any:
             kept, config.CACHE_DIR = config.CACHE_DIR, str(self.folder or "")  # numba reads it when it decorates
@@ -60,11 +63,19 @@ class Compiler:
 
         return decorated
 
+    def has_cached(self, module: str, function: str) -> bool:
+        """Whether the cache has machine code for a function of a module."""
+        index = f"*/{module.rpartition('.')[2]}.{function}-*.nbi"
+        return self.folder is not None and any(self.folder.glob(index))
+
     @cached_property
     def folder(self) -> Path | None:
         """The folder for the machine code of these sources, in the first writable place; None if there is none."""
-        versions = sys.version, numba.__version__, llvmlite.__version__, np.__version__
-        digest = sha256(repr((str(self.sources), *versions)).encode())
+        from llvmlite import binding
+
+        versions = sys.version, *map(version, ("numba", "llvmlite", "numpy"))
+        processor = binding.get_host_cpu_name()  # The jobs of a CI system share a cache, but machine code fits one model only.
+        digest = sha256(repr((str(self.sources), processor, *versions)).encode())
         for path in (*sorted(self.sources.glob("*.py")), *self._others):
             digest.update(path.name.encode() + path.read_bytes())
         return next((found for place in self.places() if _is_writable(found := place / digest.hexdigest()[:32])), None)
@@ -75,7 +86,7 @@ class Compiler:
         A checkout has it with the sources, like Python's bytecode. An installation has it in the user's cache, which CI systems
         keep between jobs, while each job installs anew.
         """
-        chosen = [Path(config.CACHE_DIR, "kubeproof")] if config.CACHE_DIR else []  # by NUMBA_CACHE_DIR
+        chosen = [Path(named, "kubeproof")] if (named := os.environ.get("NUMBA_CACHE_DIR")) else []
         places = [self.sources / "__pycache__" / "compiled", cache_folder("compiled")]
         return [*chosen, *(places if IS_CHECKOUT else reversed(places))]
 
@@ -104,14 +115,15 @@ def _is_writable(found: Path) -> bool:
     return True
 
 
-class _Compilations(event.Listener):
-    """Listens to numba's compilations, which do not include reading machine code from the cache."""
+def _listen(compiler: Compiler) -> None:
+    """Tell the compiler of numba's compilations, which do not include reading machine code from the cache."""
+    from numba.core import event
 
-    def __init__(self, compiler: Compiler) -> None:
-        self._compiler = compiler
+    class Compilations(event.Listener):
+        def on_start(self, event: Any) -> None:
+            compiler.announce(event.data["dispatcher"].py_func.__module__)
 
-    def on_start(self, event: Any) -> None:
-        self._compiler.announce(event.data["dispatcher"].py_func.__module__)
+        def on_end(self, event: Any) -> None:
+            """Required by numba."""
 
-    def on_end(self, event: Any) -> None:
-        """Required by numba."""
+    event.register("numba:compile", Compilations())  # type: ignore[no-untyped-call]

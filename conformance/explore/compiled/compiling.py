@@ -1,9 +1,152 @@
-"""Compiles the functions of this folder. They call no others."""
+"""Runs the functions of this folder in the interpreter, until machine code is worth the wait. They call no others.
+
+The interpreter is several hundred times slower, but starts immediately. All state is in the arrays that a loop is called with, so
+machine code can take over at any call. It does so when the interpreter has had a part of the time that the compiler would take.
+"""
 
 from __future__ import annotations
 
+import inspect
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import cache, cached_property, partial
 from pathlib import Path
+from threading import Lock
+from types import FunctionType
+from typing import Any
+
+import numpy as np
 
 from kubeproof.conformance.run.compiling import Compiler
 
-compiling = Compiler(Path(__file__).parent, module=f"{__package__}.kernel", work="the search, which takes about 20 s")
+compiler = Compiler(Path(__file__).parent, module=f"{__package__}.kernel", work="the search, which takes about 10 s")
+
+LOAD_AFTER_S = 0.3
+"""Cached machine code is loaded after so much time in all loops. Importing numba and loading take twice as long."""
+LOOP_AFTER_S, KERNEL_AFTER_S = 1.0, 4.0
+"""A loop that is not cached is compiled after so much time in it: a small one, and one that expands rows."""
+ELEMENT_S, ROW_S = 1e-6, 1e-4
+"""The interpreter's usual time for an element in a small loop, and for expanding a row."""
+
+_OPTIONS: dict[Callable[..., Any], dict[str, Any]] = {}
+_PRIMITIVES: set[Callable[..., Any]] = set()
+
+
+def _mark(function: Callable[..., Any], **options: Any) -> Any:
+    _OPTIONS[function] = options
+    return function
+
+
+# Loops are twice as fast without reference counts (`_nrt`), which are atomic and would be updated at every access to an array
+# in a tuple. Only functions that allocate need them. Inlined functions need not copy those tuples.
+compiled = partial(_mark, _nrt=False)
+inlined = partial(_mark, _nrt=False, inline="always")
+allocating = partial(_mark, _nrt=True)
+
+
+def primitive(function: Callable[..., Any]) -> Any:
+    """Mark a function that machine code replaces by the one of the same name in `intrinsics.py`."""
+    _PRIMITIVES.add(function)
+    return function
+
+
+@cache
+def translate(function: Any) -> Any:
+    """Return the twin of a marked function that runs as machine code, and calls the twins of others."""
+    if function in _PRIMITIVES:
+        from kubeproof.conformance.explore.compiled import intrinsics  # It imports numba.
+
+        return getattr(intrinsics, function.__name__)
+    used = inspect.getclosurevars(function).globals
+    twins = {name: translate(value) for name, value in used.items() if inspect.isfunction(value)}
+    return compiler(**_OPTIONS[function])(FunctionType(function.__code__, function.__globals__ | twins))
+
+
+@dataclass(slots=True)
+class Interpreter:
+    """What the loops of a process share."""
+
+    patience: float = 1.0
+    """A factor for all times after which machine code takes over: with 0 it always runs, with infinity never."""
+    spent_s: float = 0.0
+    has_compiled_kernel: bool = False
+    lock: Lock = field(default_factory=Lock)
+    """Held while a loop is interpreted. So it is atomic, and no other thread switches to machine code meanwhile."""
+
+
+interpreter = Interpreter()
+
+
+@contextmanager
+def machine_code() -> Iterator[None]:
+    """Run all loops as machine code, however small: to measure it, or to fill the cache."""
+    before = interpreter.patience
+    interpreter.patience = 0
+    try:
+        yield
+    finally:
+        interpreter.patience = before
+
+
+class Loop:
+    """A marked function that Python code calls. Its time grows with the length of the parameter `over`, if there is one."""
+
+    def __init__(self, function: Any, over: str | None = None, *, is_kernel: bool = False) -> None:
+        self.function = function
+        self._over = None if over is None else function.__code__.co_varnames.index(over)
+        self._is_kernel = is_kernel
+        self._spent_s = 0.0
+
+    def __call__(self, *arguments: Any) -> Any:
+        with interpreter.lock:
+            if not self._switch_if_due(self._estimate(arguments)):
+                return self._interpret(arguments)
+            twin = translate(self.function)
+        return twin(*arguments)
+
+    def _estimate(self, arguments: tuple[Any, ...]) -> float:
+        """Estimate the interpreter's time for a call. A single one can take minutes, so measuring is not enough."""
+        if self._over is None:
+            return 0.0
+        return len(arguments[self._over]) * (ROW_S if self._is_kernel else ELEMENT_S)
+
+    def _switch_if_due(self, expected_s: float) -> bool:
+        """Return whether machine code takes the next call. If so, it takes all later ones, too."""
+        load_after_s = LOAD_AFTER_S * interpreter.patience
+        if interpreter.spent_s + expected_s < load_after_s:
+            return False
+        compile_after_s = (KERNEL_AFTER_S if self._is_kernel else LOOP_AFTER_S) * interpreter.patience
+        if self._spent_s + expected_s >= compile_after_s:
+            self._spent_s = max(self._spent_s, compile_after_s)
+            interpreter.has_compiled_kernel |= self._is_kernel and not self._is_cached
+        elif not self._is_cached and (self._is_kernel or not interpreter.has_compiled_kernel):
+            return False  # After a kernel, the small loops add little to the wait.
+        interpreter.spent_s = max(interpreter.spent_s, load_after_s)
+        return True
+
+    @cached_property
+    def _is_cached(self) -> bool:
+        return compiler.has_cached(self.function.__module__, self.function.__name__)
+
+    def _interpret(self, arguments: tuple[Any, ...]) -> Any:
+        started = time.thread_time()
+        with np.errstate(over="ignore"):  # Words are added and multiplied modulo 2**64.
+            result = self.function(*arguments)
+        spent_s = time.thread_time() - started
+        self._spent_s += spent_s
+        interpreter.spent_s += spent_s
+        return _to_python(result)
+
+
+def _to_python(result: Any) -> Any:
+    """Replace numpy's numbers by Python's, as machine code does. numpy's fit neither JSON nor a checkpoint."""
+    if isinstance(result, tuple):
+        return tuple(map(_to_python, result))
+    return result.item() if isinstance(result, np.generic) else result
+
+
+def loop(over: str | None = None, *, is_kernel: bool = False) -> Callable[[Any], Loop]:
+    """Make a Loop of a marked function."""
+    return partial(Loop, over=over, is_kernel=is_kernel)

@@ -6,13 +6,12 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.compiling import compiling
+from kubeproof.conformance.explore.compiled.compiling import allocating, loop
 from kubeproof.conformance.explore.compiled.tables import Ints, Numbers
 
-_compiled: Any = compiling()
 
-
-@_compiled
+@loop(over="source")
+@allocating
 def by_source(source: Any, target: Any, states: int) -> tuple[Numbers, Ints]:
     """Edges sorted by source: the targets of state n are those from `first[n]` to `first[n + 1]`."""
     first = np.zeros(states + 1, np.int64)
@@ -28,7 +27,8 @@ def by_source(source: Any, target: Any, states: int) -> tuple[Numbers, Ints]:
     return first, targets
 
 
-@_compiled
+@loop(over="targets")
+@allocating
 def reachable(first: Any, targets: Any, begin: Any) -> Any:
     """Whether each state is reachable from one of those marked in `begin`, which are reachable themselves."""
     reached = begin.copy()
@@ -49,7 +49,8 @@ def reachable(first: Any, targets: Any, begin: Any) -> Any:
     return reached
 
 
-@_compiled
+@loop(over="targets")
+@allocating
 def components(first: Any, targets: Any, inside: Any) -> Any:
     """Strongly connected components (Tarjan 1972) among the states `inside`: a number for each state, -1 for those outside."""
     states = len(inside)
@@ -99,7 +100,8 @@ def components(first: Any, targets: Any, inside: Any) -> Any:
     return component
 
 
-@_compiled
+@loop(over="targets")
+@allocating
 def way_between(first: Any, targets: Any, inside: Any, begin: int, wanted: Any) -> Any:
     """A shortest path, of at least one edge, from a state to a `wanted` one through states `inside`; empty if there is none."""
     came_from = np.full(len(inside), -1, np.int32)

@@ -9,15 +9,10 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.compiling import compiling
+from kubeproof.conformance.explore.compiled.compiling import compiled, inlined, loop
 from kubeproof.conformance.explore.compiled.tables import FIRST_SENT, MISSING, SENT_COUNT, STATE
 
 _ONE = np.uint64(1)
-
-# These functions allocate nothing. Loops are twice as fast without reference counts (`_nrt`), which are atomic and would be
-# updated at every access to an array in a tuple. Inlined functions need not copy those tuples.
-compiled: Any = compiling(_nrt=False)
-inlined: Any = compiling(_nrt=False, inline="always")
 
 
 @compiled
@@ -30,18 +25,21 @@ def mix(word: Any) -> Any:
     return word ^ (word >> np.uint64(33))
 
 
+@loop()
 @compiled
 def local_word(local: Any) -> Any:
     """The word of a local state; ids differ between components."""
     return mix(np.uint64(local) + _ONE)
 
 
+@loop()
 @compiled
 def message_word(message: Any) -> Any:
     """The word of a message in flight."""
     return mix((_ONE << np.uint64(40)) | np.uint64(message))
 
 
+@loop()
 @compiled
 def budget_word(budget: Any) -> Any:
     """The word of the remaining budgets."""
@@ -112,6 +110,7 @@ def add_key(keys: Any, key: Any) -> Any:
     return True
 
 
+@loop(over="pairs")
 @compiled
 def put_pairs(keys: Any, values: Any, pairs: Any) -> None:
     """Set the values of pairs of ids, given by rows."""
@@ -119,6 +118,7 @@ def put_pairs(keys: Any, values: Any, pairs: Any) -> None:
         put(keys, values, pair_key(pairs[row, 0], pairs[row, 1]), pairs[row, 2])
 
 
+@loop(over="keys")
 @compiled
 def copy_table(keys: Any, values: Any, larger_keys: Any, larger_values: Any) -> None:
     """Put all entries into a larger table."""
@@ -127,6 +127,7 @@ def copy_table(keys: Any, values: Any, larger_keys: Any, larger_values: Any) -> 
             put(larger_keys, larger_values, keys[slot], values[slot])
 
 
+@loop(over="keys")
 @compiled
 def copy_keys(keys: Any, larger: Any) -> None:
     """Put all keys of a set into a larger one."""
@@ -135,6 +136,7 @@ def copy_keys(keys: Any, larger: Any) -> None:
             add_key(larger, keys[slot])
 
 
+@loop(over="steps")
 @compiled
 def add_words(steps: Any, sends: Any, kept: bool, local_words: Any, message_words: Any, words: Any) -> None:
     """Compute the words of some steps (`StepTable.step_words`)."""

@@ -6,14 +6,16 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.hashing import add_key, compiled, has_key, inlined, mix, spread
-from kubeproof.conformance.explore.compiled.seen import prefetch
+from kubeproof.conformance.explore.compiled.compiling import compiled, inlined, loop
+from kubeproof.conformance.explore.compiled.hashing import add_key, has_key, mix, spread
+from kubeproof.conformance.explore.compiled.primitives import prefetch
 from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, UNCHANGED, Asked
 
 AT_ONCE = 64
 """Rows whose combinations are fetched together, as the table of keys is larger than the nearest caches."""
 
 
+@loop(over="rows")
 @compiled
 def unjudged(rows: Any, changed: Any, start: int, asked: Asked, keys: Any, found: Any, words: Any) -> tuple[int, int]:
     """Find combinations of local states whose keys are not in the table.
@@ -44,6 +46,7 @@ def unjudged(rows: Any, changed: Any, start: int, asked: Asked, keys: Any, found
     return count, row
 
 
+@loop()
 @compiled
 def add_new(keys: Any, found: Any, words: Any, most: int) -> int:
     """Add keys to the table. Moves those combinations to the front whose keys are new, and returns their number."""

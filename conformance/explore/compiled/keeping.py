@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.hashing import compiled, inlined
+from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
 from kubeproof.conformance.explore.compiled.rows import contains, copy_without, insert, pad
 from kubeproof.conformance.explore.compiled.seen import add, find_or_add, first_slot, is_in_line
 from kubeproof.conformance.explore.compiled.tables import (

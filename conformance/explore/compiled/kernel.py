@@ -17,9 +17,10 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled import simple
-from kubeproof.conformance.explore.compiled.hashing import compiled, inlined
+from kubeproof.conformance.explore.compiled.compiling import compiled, inlined, loop
 from kubeproof.conformance.explore.compiled.keeping import keep_new
+from kubeproof.conformance.explore.compiled.simple import collect as collect_simple
+from kubeproof.conformance.explore.compiled.simple import keep_new as keep_new_simple
 from kubeproof.conformance.explore.compiled.successors import collect
 from kubeproof.conformance.explore.compiled.tables import (
     BATCH,
@@ -43,6 +44,7 @@ from kubeproof.conformance.explore.compiled.tables import (
 )
 
 
+@loop(over="todo", is_kernel=True)
 @compiled
 def expand(
     world: World,
@@ -105,6 +107,7 @@ def expand(
     return count, at
 
 
+@loop(over="todo", is_kernel=True)
 @compiled
 def expand_simple(
     world: World,
@@ -129,7 +132,7 @@ def expand_simple(
         if not stop:
             number = todo[at]
             at += 1
-            end = simple.collect(world, rows[number], reached[number], number, steps, moves, asks, batch, seen, pending)
+            end = collect_simple(world, rows[number], reached[number], number, steps, moves, asks, batch, seen, pending)
             if end >= 0:
                 known = batch.tally[KNOWN]
                 for each in range(known):
@@ -139,7 +142,7 @@ def expand_simple(
             else:
                 stop = note_incomplete(number, asks)
         if pending >= BATCH or stop:
-            count = simple.keep_new(
+            count = keep_new_simple(
                 world.components,
                 world.kept,
                 rows,

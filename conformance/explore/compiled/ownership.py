@@ -6,12 +6,13 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.hashing import compiled
+from kubeproof.conformance.explore.compiled.compiling import compiled, loop
 from kubeproof.conformance.explore.compiled.rows import fingerprint_of
 from kubeproof.conformance.explore.compiled.seen import add
 from kubeproof.conformance.explore.compiled.tables import Fingerprints, StepTable, World
 
 
+@loop(over="rows")
 @compiled
 def own(world: World, steps: StepTable, rows: Any, workers: int, words: Any, owners: Any) -> None:
     """Write the fingerprint and the owner of each row. Owners use the high bits of a fingerprint, so the low ones decide."""
@@ -20,6 +21,7 @@ def own(world: World, steps: StepTable, rows: Any, workers: int, words: Any, own
         owners[number] = words[number] % np.uint64(workers)
 
 
+@loop(over="words")
 @compiled
 def note_new(seen: Fingerprints, words: Any, new: Any) -> None:
     """Record fingerprints, and write which of them are new. The table must have room."""

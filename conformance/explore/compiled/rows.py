@@ -6,15 +6,8 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.hashing import (
-    add_key,
-    compiled,
-    inlined,
-    look_up,
-    mix,
-    pair_key,
-    queued_word,
-)
+from kubeproof.conformance.explore.compiled.compiling import compiled, inlined, loop
+from kubeproof.conformance.explore.compiled.hashing import add_key, look_up, mix, pair_key, queued_word
 from kubeproof.conformance.explore.compiled.seen import add, find_or_add
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
@@ -168,6 +161,7 @@ def fingerprint_of(world: World, steps: StepTable, row: Any) -> Any:
     return fingerprint(least + steps.budget_words[row[world.components]])
 
 
+@loop()
 @compiled
 def note_first(world: World, steps: StepTable, row: Any, seen: Fingerprints, numbers: Any) -> None:
     """Record the first state as visited, with the number 0."""

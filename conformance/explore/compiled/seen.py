@@ -5,145 +5,18 @@ from __future__ import annotations
 from typing import Any
 
 import numpy as np
-from llvmlite import ir
-from numba import types
-from numba.core import cgutils
-from numba.extending import intrinsic
 
-from kubeproof.conformance.explore.compiled.hashing import compiled, inlined
+from kubeproof.conformance.explore.compiled.compiling import compiled, inlined, loop
+from kubeproof.conformance.explore.compiled.primitives import (
+    add_to_short_line,
+    compare_and_swap,
+    look_at_line,
+    look_at_short_line,
+    prefetch,
+)
 from kubeproof.conformance.explore.compiled.tables import LINE, OVERHANG, SHORT_LINE, Fingerprints
 
-_WORD, _HALF, _BYTE = ir.IntType(64), ir.IntType(32), ir.IntType(8)
 _FOUND, _LOW = np.uint64(0xFFFF), np.uint64(0xFFFFFFFF)
-
-
-def _address(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-    """The address of an element, given by the first two arguments: an array and an index."""
-    contents = context.make_array(signature.args[0])(context, builder, arguments[0])
-    element: Any = cgutils.get_item_pointer
-    return element(context, builder, signature.args[0], contents, [arguments[1]], wraparound=False)
-
-
-def _element(builder: ir.IRBuilder, address: Any, kind: ir.Type, index: Any) -> Any:
-    """The address of an element of another type, counted from `address`."""
-    return builder.gep(builder.bitcast(address, kind.as_pointer()), [index])
-
-
-def _vector(builder: ir.IRBuilder, address: Any, kind: ir.Type, offset: int, length: int) -> Any:
-    """The elements at an offset in bytes."""
-    there = builder.bitcast(_element(builder, address, _BYTE, _WORD(offset)), ir.VectorType(kind, length).as_pointer())
-    return builder.load(there, align=8)
-
-
-def _equal(builder: ir.IRBuilder, vector: Any, number: Any) -> Any:
-    """A vector of truth values: which elements are a number."""
-    undefined: Any = ir.Constant(vector.type, ir.Undefined)
-    first = builder.insert_element(undefined, number, _HALF(0))
-    everywhere = builder.shuffle_vector(first, undefined, ir.Constant(ir.VectorType(_HALF, vector.type.count), None))
-    return builder.icmp_unsigned("==", vector, everywhere)
-
-
-def _found_and_taken(builder: ir.IRBuilder, same: Any, there: Any) -> Any:
-    """The places that hold what is wanted, as bits, and from bit 16 on the number of places taken."""
-
-    def places(truth: Any) -> Any:
-        bits = builder.zext(builder.bitcast(truth, ir.IntType(truth.type.count)), _WORD)
-        return builder.and_(bits, _WORD((1 << min(truth.type.count, SHORT_LINE)) - 1))  # what follows them is no place
-
-    taken = builder.ctpop(places(builder.icmp_unsigned("!=", there, ir.Constant(there.type, None))))
-    return builder.or_(places(same), builder.shl(taken, _WORD(16)))
-
-
-@intrinsic
-def _compare_and_swap(_context: Any, array: Any, index: Any, expected: Any, new: Any) -> Any:
-    """Atomically replace an element of an array by `new` if it equals `expected`. Returns the previous value."""
-
-    def codegen(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-        place = _address(context, builder, signature, arguments)
-        return builder.extract_value(builder.cmpxchg(place, arguments[2], arguments[3], "acq_rel", "monotonic"), 0)
-
-    return types.uint64(array, index, expected, new), codegen
-
-
-compare_and_swap: Any = _compare_and_swap  # called without the context
-
-
-@intrinsic
-def _prefetch(_context: Any, array: Any, index: Any) -> Any:
-    """Fetch the cache line of an element, without waiting for it."""
-
-    def codegen(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-        place = _address(context, builder, signature, arguments)
-        address = _BYTE.as_pointer()
-        kind = ir.FunctionType(ir.VoidType(), [address, _HALF, _HALF, _HALF])
-        insert: Any = cgutils.get_or_insert_function
-        function = insert(builder.module, kind, "llvm.prefetch.p0i8")
-        builder.call(function, [builder.bitcast(place, address), _HALF(0), _HALF(3), _HALF(1)])
-        return context.get_dummy_value()
-
-    return types.void(array, index), codegen
-
-
-prefetch: Any = _prefetch  # called without the context
-
-
-@intrinsic
-def _look_at_line(_context: Any, words: Any, line: Any, word: Any) -> Any:
-    """Read a cache line once: bits 0-15 are not 0 if one of its places holds a word, and the next ones count those taken."""
-
-    def codegen(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-        there = _vector(builder, _address(context, builder, signature, arguments), _WORD, 0, LINE)
-        return _found_and_taken(builder, _equal(builder, there, arguments[2]), there)
-
-    return types.uint64(words, line, word), codegen
-
-
-look_at_line: Any = _look_at_line  # called without the context
-
-
-@intrinsic
-def _look_at_short_line(_context: Any, lines: Any, line: Any, low: Any, high: Any) -> Any:
-    """The same for a line of shortened fingerprints.
-
-    Whoever adds one writes its high part last, and here that is read first. So if it is there, the low part is, too.
-    """
-
-    def codegen(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-        address = _address(context, builder, signature, arguments)
-        highs = _vector(builder, address, _BYTE, 4 * SHORT_LINE, 16)
-        builder.fence("acquire")
-        lows = _vector(builder, address, _HALF, 0, 16)
-        same = builder.and_(
-            _equal(builder, lows, builder.trunc(arguments[2], _HALF)), _equal(builder, highs, builder.trunc(arguments[3], _BYTE))
-        )
-        return _found_and_taken(builder, same, highs)
-
-    return types.uint64(lines, line, low, high), codegen
-
-
-look_at_short_line: Any = _look_at_short_line  # called without the context
-
-
-@intrinsic
-def _add_to_short_line(_context: Any, lines: Any, line: Any, taken: Any, low: Any, high: Any) -> Any:
-    """Take the place after those that are taken, and write a shortened fingerprint there. Returns 0 if another thread has it."""
-
-    def codegen(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-        address, (_, _, taken, low, high) = _address(context, builder, signature, arguments), arguments
-        count = builder.trunc(taken, _HALF)
-        place = _element(builder, address, _HALF, _WORD(15))
-        swapped = builder.cmpxchg(place, count, builder.add(count, _HALF(1)), "acq_rel", "monotonic")
-        is_ours = builder.extract_value(swapped, 1)
-        with builder.if_then(is_ours):
-            builder.store(builder.trunc(low, _HALF), _element(builder, address, _HALF, taken))
-            last = _element(builder, address, _BYTE, builder.add(taken, _WORD(4 * SHORT_LINE)))
-            builder.store_atomic(builder.trunc(high, _BYTE), last, "release", 1)
-        return builder.zext(is_ours, _WORD)
-
-    return types.uint64(lines, line, taken, low, high), codegen
-
-
-add_to_short_line: Any = _add_to_short_line  # called without the context
 
 
 @compiled
@@ -222,6 +95,7 @@ def find_or_add(words: Any, word: Any) -> Any:
     return slot, True
 
 
+@loop(over="words")
 @compiled
 def copy_words(words: Any, larger: Fingerprints) -> None:
     """Put fingerprints into a larger table."""
@@ -230,6 +104,7 @@ def copy_words(words: Any, larger: Fingerprints) -> None:
             add(larger, word)
 
 
+@loop(over="words")
 @compiled
 def copy_numbered(words: Any, numbers: Any, larger: Any, larger_numbers: Any) -> None:
     """Put different states, which may share a fingerprint, into a larger table with their numbers."""
@@ -242,6 +117,7 @@ def copy_numbered(words: Any, numbers: Any, larger: Any, larger_numbers: Any) ->
             larger_numbers[slot] = numbers[old]
 
 
+@loop(over="lines")
 @compiled
 def copy_lines(lines: Any, first: int, count: int, larger: Fingerprints) -> None:
     """Put the fingerprints of some lines into a larger table. These are the lines from `first` on of a table with `count`."""

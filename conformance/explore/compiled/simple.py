@@ -24,10 +24,12 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.hashing import compiled, inlined, look_up, pair_key
+from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
+from kubeproof.conformance.explore.compiled.hashing import look_up, pair_key
+from kubeproof.conformance.explore.compiled.primitives import prefetch
 from kubeproof.conformance.explore.compiled.rows import ask, contains, fingerprint, note_dropped
 from kubeproof.conformance.explore.compiled.seen import add as add_to_seen
-from kubeproof.conformance.explore.compiled.seen import fetch, first_slot, is_in_line, prefetch
+from kubeproof.conformance.explore.compiled.seen import fetch, first_slot, is_in_line
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
     COST_SHIFT,

@@ -6,7 +6,8 @@ from typing import Any
 
 import numpy as np
 
-from kubeproof.conformance.explore.compiled.hashing import compiled, inlined, look_up, pair_key
+from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
+from kubeproof.conformance.explore.compiled.hashing import look_up, pair_key
 from kubeproof.conformance.explore.compiled.rows import (
     INCOMPLETE,
     MOST,

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple, cast
 import numpy as np
 from numpy.typing import NDArray
 
+from kubeproof.conformance.explore.compiled.ownership import note_new, own
 from kubeproof.conformance.explore.compiled.tables import Ints, Numbers, StepTable, Words, World
 from kubeproof.conformance.explore.frontier import PIECE, Chunks
 from kubeproof.conformance.explore.judge import Combinations, Question
@@ -121,15 +122,13 @@ class Partition:
 
     def receive(self, *batches: Batch) -> tuple[int]:
         """Keep the new states among those that this worker owns. Returns their number."""
-        from kubeproof.conformance.explore.compiled import ownership
-
         found = 0
         for rows, words in batches:
             if not len(words):
                 continue
             self._seen.make_room(self._count + len(words))
             new = np.empty(len(words), np.bool_)
-            ownership.note_new(self._seen.table, np.array(words), new)
+            note_new(self._seen.table, np.array(words), new)
             fresh = rows[new]
             for start in range(0, len(fresh), PIECE):
                 piece = fresh[start : start + PIECE]
@@ -167,9 +166,7 @@ class Partition:
         return [Batch(*map(np.concatenate, zip(*each, strict=True))) for each in zip(*parts, strict=True)]
 
     def _divided(self, table: StepTable, rows: Ints) -> list[Batch]:
-        from kubeproof.conformance.explore.compiled import ownership
-
         words: Words = np.empty(len(rows), np.uint64)
         owners: NDArray[np.int32] = np.empty(len(rows), np.int32)
-        ownership.own(self._world, table, rows, np.int64(self._workers), words, owners)
+        own(self._world, table, rows, np.int64(self._workers), words, owners)
         return [Batch(rows[owners == worker], words[owners == worker]) for worker in range(self._workers)]

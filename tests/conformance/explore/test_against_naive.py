@@ -11,7 +11,7 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from kubeproof.conformance.explore import compiled, moves, seen
+from kubeproof.conformance.explore import moves, seen, worker
 from kubeproof.conformance.explore.counterexample import decoded, shortest
 from kubeproof.conformance.explore.explorer import DEADLOCK, Broken, Exploration
 from kubeproof.conformance.explore.plain import all_successors, first_state, successors
@@ -82,9 +82,9 @@ RENAMED = Model(
 @example(RENAMED, 1)
 def test_the_loop_for_single_steps_finds_what_the_general_one_does(model: Model, threads: int) -> None:
     is_reduced_and_kept = model.symmetry is not None and model.network is Network.KEPT
-    with patch.object(compiled.kernel, "expand", compiled.kernel.expand if is_reduced_and_kept else None):
+    with patch.object(worker, "expand", worker.expand if is_reduced_and_kept else None):
         found = explored(model, threads=threads)
-    with patch.object(moves, "STEPS_MAX", 0), patch.object(compiled.kernel, "expand_simple", None):
+    with patch.object(moves, "STEPS_MAX", 0), patch.object(worker, "expand_simple", None):
         wanted = explored(model)
     assert found.statistics == wanted.statistics
     assert found.coverage() == wanted.coverage()

@@ -15,12 +15,13 @@ import numpy as np
 import pytest
 
 from kubeproof.conformance.explore import seen
-from kubeproof.conformance.explore.compiled.compiling import compiling
+from kubeproof.conformance.explore.compiled.compiling import compiler as search_compiler
 from kubeproof.conformance.run import compiling as run_compiling
 from kubeproof.conformance.run.compiling import FOLDERS_MAX, Compiler
 
 ROOT = Path(__file__).parents[3]
 COMMAND = "from kubeproof.conformance.cli import main; main()"
+ALWAYS_COMPILED = "from kubeproof.conformance.explore.compiled.compiling import interpreter; interpreter.patience = 0"
 
 
 def run(folder: Path, program: str, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -33,7 +34,7 @@ def run(folder: Path, program: str, *arguments: str) -> subprocess.CompletedProc
 
 def test_each_change_of_a_compiled_source_has_a_folder_of_its_own(tmp_path: Path) -> None:
     sources = tmp_path / "compiled"
-    shutil.copytree(compiling.sources, sources, ignore=shutil.ignore_patterns("__pycache__"))
+    shutil.copytree(search_compiler.sources, sources, ignore=shutil.ignore_patterns("__pycache__"))
     other = tmp_path / "other.py"
     other.write_text("")
 
@@ -56,7 +57,7 @@ def test_a_change_in_what_a_compiled_function_calls_is_noticed(tmp_path: Path) -
         shutil.copytree(ROOT / name, package / name, ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("__init__.py", "_moved.py"):
         shutil.copy(ROOT / name, package)
-    explore = COMMAND, "explore", "--json", "two-phase-commit"
+    explore = f"{ALWAYS_COMPILED}; {COMMAND}", "explore", "--json", "two-phase-commit"
     done = run(tmp_path, *explore)
     assert json.loads(done.stdout)["distinct"] == 288
     assert done.stderr.count("compiling the search") == 1
@@ -74,7 +75,7 @@ def test_a_change_in_what_a_compiled_function_calls_is_noticed(tmp_path: Path) -
 
 def test_compiled_sources_depend_on_no_others() -> None:
     """Else their digest would not notice all changes."""
-    for path in compiling.sources.glob("*.py"):
+    for path in search_compiler.sources.glob("*.py"):
         imported = [each.module or "" for each in ast.walk(ast.parse(path.read_text())) if isinstance(each, ast.ImportFrom)]
         own = [name for name in imported if name.startswith("kubeproof") and "explore.compiled" not in name]
         assert own == (["kubeproof.conformance.run.compiling"] if path.name == "compiling.py" else [])
@@ -85,7 +86,7 @@ def test_where_nothing_can_be_written_functions_are_compiled_all_the_same(
 ) -> None:
     monkeypatch.setattr(Compiler, "places", lambda _: [Path(os.devnull, "compiled")])
     monkeypatch.setattr(run_compiling, "cache_folder", lambda name: Path(os.devnull, name))
-    compiler = Compiler(compiling.sources, module=__name__, work="a test")
+    compiler = Compiler(search_compiler.sources, module=__name__, work="a test")
     assert compiler.folder is None
 
     def twice(number: int) -> int:
@@ -124,6 +125,19 @@ def test_what_explores_nothing_imports_no_numba(tmp_path: Path) -> None:
     replayed = run(tmp_path, command, "replay", json.loads(explored.stdout)["counterexample"])
     assert "HOLDS" in replayed.stdout
     assert replayed.returncode == 0, replayed.stderr
+
+
+def test_a_small_search_imports_no_numba(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Not even with many threads, for which the table of fingerprints is larger."""
+    monkeypatch.setenv("NUMBA_CACHE_DIR", str(tmp_path))
+    program = """
+import sys
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.explore import How, explore
+print(explore("two-phase-commit", (), Limits(), How(threads=16)).details["distinct"], "numba" in sys.modules)
+"""
+    done = run(tmp_path, program)
+    assert (done.stdout, done.stderr) == ("288 False\n", "")
 
 
 def test_a_kernel_without_huge_pages_will_do(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,12 +9,13 @@ import numpy as np
 import pytest
 
 from kubeproof.conformance.explore import seen
-from kubeproof.conformance.explore.compiled.hashing import compiled
+from kubeproof.conformance.explore.compiled.compiling import compiled, loop
 from kubeproof.conformance.explore.compiled.seen import add, find_or_add, is_in_line
 from kubeproof.conformance.explore.compiled.tables import SHORT_LINE, Fingerprints, Words
 from kubeproof.conformance.explore.seen import LINES_MIN, Seen
 
 
+@loop()
 @compiled
 def add_all(table: Fingerprints, fingerprints: Any) -> int:
     """How many of them are new."""
@@ -24,6 +25,7 @@ def add_all(table: Fingerprints, fingerprints: Any) -> int:
     return new
 
 
+@loop()
 @compiled
 def known_at_once(table: Fingerprints, fingerprints: Any) -> int:
     """How many the first look finds."""
@@ -98,6 +100,7 @@ def test_numbers_move_along() -> None:
     assert [known.numbers[place_of(known.table.words, fingerprint)[0]] for fingerprint in some] == list(range(1000))
 
 
+@loop()
 @compiled
 def place_of(words: Any, fingerprint: Any) -> Any:
     """Its slot, and whether it is new."""
