@@ -27,6 +27,7 @@ from kubeproof.conformance.histories.history import History, partitioned
 from kubeproof.conformance.histories.judge import FIRST_STEPS
 from kubeproof.conformance.histories.model import Model
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.etcd.histories.long import judge_long
 from kubeproof.conformance.systems.jepsen.entries import edn_entries, logged_entries, model_of, operations_of
 
 ROUNDS = 3
@@ -113,6 +114,9 @@ def main() -> None:
         )
         if arguments.porcupine:
             subprocess.run([arguments.porcupine, folder], check=True)
+    with tempfile.TemporaryDirectory() as report:
+        write_report(Path(report), 100)
+        judge_long(Path(report), Limits(), least=0)  # compiles
     for count in arguments.operations:
         measure(count)
         for mistake in MISTAKES if arguments.mistakes else ():

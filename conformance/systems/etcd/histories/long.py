@@ -16,6 +16,8 @@ from kubeproof.conformance.systems.etcd.histories.subjects import Shown
 
 LEAST_BYTES = 1 << 24
 """A shorter report is judged in about the time in which numba is loaded."""
+UNCACHED = 8
+"""Without cached machine code, a report must be so many times longer. A shorter one is judged before the compiler is done."""
 PACKED = 10
 """How many times longer the text of a compressed file is, about."""
 
@@ -25,6 +27,8 @@ def judge_long(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> Judged
     files = [files_of(folder, name) for name in ("operations.json", "serializable.json", "watch.json")]
     length = sum(path.stat().st_size * (PACKED if path.suffix == ".gz" else 1) for paths in files for path in paths)
     if length < least or has_log(folder):
+        return None
+    if length < least * UNCACHED and not _is_cached():
         return None
     from kubeproof.conformance.systems.etcd.histories.compiled.confirm import examine
     from kubeproof.conformance.systems.etcd.histories.excerpt.excerpt import excerpt_of
@@ -54,3 +58,9 @@ def judge_long(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> Judged
     if excerpt is None:
         return None
     return judged(*excerpt, shown, limits)._replace(events=counts.operations + counts.stale_reads + counts.responses)
+
+
+def _is_cached() -> bool:
+    from kubeproof.conformance.systems.etcd.histories.compiled.records import compiler  # It imports numpy.
+
+    return compiler.has_cached("replay", "replay")

@@ -11,14 +11,15 @@ from kubeproof.conformance.systems.etcd.histories.records.fields import slots
 
 _HERE = Path(__file__).parent
 
-compiled: Any = Compiler(
+compiler = Compiler(
     _HERE,
     *sorted(Path(records.__path__[0]).glob("*.py")),
     _HERE.parent / "operations.py",
     _HERE.parent / "watching.py",
     module=f"{__package__}.replay",
     work="the check of long histories, which takes about 20 s",
-)(_nrt=False)
+)
+compiled: Any = compiler(_nrt=False)
 
 OPERATION, REQUEST, ANSWER = (slots(each) for each in (operations.Operation, operations.Request, operations.Answer))
 TXN, CONDITION, STEP, RANGE, PUT, DELETE, LEASE, COMPACT = (

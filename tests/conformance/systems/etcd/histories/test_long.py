@@ -10,10 +10,12 @@ from typing import Any
 import msgspec
 import pytest
 
+from benchmarks.etcd_report import write_report
+from kubeproof.conformance.run.compiling import Compiler
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.etcd.histories.judge import judge
-from kubeproof.conformance.systems.etcd.histories.long import judge_long
+from kubeproof.conformance.systems.etcd.histories.long import UNCACHED, judge_long
 from kubeproof.conformance.systems.etcd.histories.report import read_report
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch, WatchRequest
 from tests.conformance.systems.etcd.histories.random_etcd import changed, changed_watch, watch, watched_history
@@ -68,3 +70,14 @@ def test_ordinary_reports_are_confirmed(tmp_path: Path) -> None:
         is_simple = len({each.revision for each in events}) == len(events)
         found = judge_long(write(tmp_path, operations=operations, watch=[everything]), Limits(), 0)
         assert not is_simple or (found is not None and set(found.properties.values()) == {Verdict.HOLDS}), seed
+
+
+def test_only_the_longest_reports_wait_for_the_compiler(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    write_report(tmp_path, 100)
+    length = sum(path.stat().st_size for path in tmp_path.glob("*/*.json"))
+    compiled = judge_long(tmp_path, Limits(), 0)
+    assert compiled is not None
+    assert judge_long(tmp_path, Limits(), length // 2) == compiled
+    monkeypatch.setattr(Compiler, "has_cached", lambda *_: False)
+    assert judge_long(tmp_path, Limits(), length // 2) is None
+    assert judge_long(tmp_path, Limits(), length // (2 * UNCACHED)) == compiled
