@@ -117,9 +117,12 @@ MOVED = {
     "conformance.systems.control_plane.unhurried": "conformance.systems.kubernetes.model.lazy_delivery",
     # These generators of the repository's own files are in tools/, which no wheel has. Their names lead to what they describe.
     "conformance.proofs.pages": "conformance.proofs.describe",
+    "conformance.cli.record_traces": "conformance.systems.raft.simulation.demonstrate",
     "conformance.simulation.record_traces": "conformance.systems.raft.simulation.demonstrate",
     "conformance.simulation.tables": "conformance.systems.raft.simulation.options",
+    "conformance.systems.raft.simulation.tables": "conformance.systems.raft.simulation.options",
     "conformance.trace.schema": "conformance.systems.raft.trace.raft_events",
+    "conformance.systems.raft.trace.schema": "conformance.systems.raft.trace.raft_events",
 }
 """Old names and new ones, below `kubeproof`. What is inside of a package has moved with it, unless it has a line of its own."""
 
