@@ -1,0 +1,68 @@
+"""What ordinary logs say about damaged data, temporary copies, separate clusters and failed elections."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubeproof.conformance.run.verdict import Verdict
+from tests.conformance.systems.kubernetes.logs.test_components import cluster, follows, hclog, saved, start, violated, wins
+
+FORCED = [(40, "forcing restart of member a in cluster c1"), *start(40, "a", 3)[1:], *wins(41, "a", 4)]
+OTHER_LEADER = wins(42, "b", 4)
+
+
+@pytest.mark.parametrize(
+    ("text", "property_"),
+    [
+        ("found different hash values", "same_hash"),
+        ("failed to read WAL: walpb: crc mismatch", "durable_state"),
+        ("tocommit(9) is out of range [lastIndex(3)]", "durable_state"),
+    ],
+)
+def test_damage_is_violated_and_its_advice_starts_with_a_backup(tmp_path, text, property_):
+    result = saved(tmp_path, cluster(a=[(40, text)]))
+    assert violated(result) == [property_]
+    advice = result.details["violations"][0]["advice"]
+    assert advice.index("backup") < advice.index("Replace")
+
+
+def test_a_temporary_etcd_is_no_leader_of_the_cluster(tmp_path):
+    restart = [(40, "Starting temporary etcd"), *FORCED, *start(50, "a", 3), *follows(51, "a", "b", 4)]
+    assert saved(tmp_path, cluster(a=restart, b=OTHER_LEADER)).verdict is Verdict.HOLDS
+
+
+def test_a_forced_cluster_is_violated(tmp_path):
+    assert violated(saved(tmp_path, cluster(a=FORCED, b=OTHER_LEADER))) == ["election_safety"]
+
+
+def test_damage_in_a_temporary_copy_is_unknown(tmp_path):
+    result = saved(tmp_path, cluster(a=[(40, "Starting temporary etcd"), (41, "walpb: crc mismatch")]))
+    assert result.verdict is Verdict.UNKNOWN
+    assert "temporary copy" in result.message
+
+
+def elect_server(name, servers):
+    configuration = " ".join(f"{{Suffrage:Voter ID:{each} Address:{each}:8300}}" for each in servers)
+    return [
+        *([(0, f'initial configuration: index=1 servers="[{configuration}]"')] if servers else []),
+        (1, f'entering candidate state: node="Node at {name}:8300 [Candidate]" term=2'),
+        (2, "election won: term=2 tally=2"),
+        (2, f'entering leader state: leader="Node at {name}:8300 [Leader]"'),
+    ]
+
+
+@pytest.mark.parametrize(("own", "servers", "expected"), [("abc", "abc", ["election_safety"]), ("acd", "bxy", [])])
+def test_configurations_tell_clusters_apart(tmp_path, own, servers, expected):
+    result = saved(tmp_path, {"a": elect_server("a", own), "b": elect_server("b", servers)}, hclog)
+    assert violated(result) == expected
+
+
+def test_two_leaders_that_may_be_in_one_cluster_are_unknown(tmp_path):
+    result = saved(tmp_path, {"a": elect_server("a", "acd"), "b": elect_server("b", "")}, hclog)
+    assert result.verdict is Verdict.UNKNOWN
+    assert "may be in two clusters" in result.message
+
+
+def test_failed_elections_are_in_the_timeline(tmp_path):
+    campaigns = [(40 + 2 * number, f"a became candidate at term {4 + number}") for number in range(4)]
+    assert "cp-a campaigns 4 times in 6.0 s and is still without a leader" in str(saved(tmp_path, cluster(a=campaigns)).details)
