@@ -395,7 +395,9 @@ def test_results_for_other_tools(scripted: Any) -> None:
     code, printed = command("operator", "plan.yaml", "--json", *files, "--", "manager")
     found = json.loads(printed)["groups"]
     assert (code, len(found)) == (1, 2)
-    assert text in Path(found[0]["file"]).read_text()
+    assert text in json.loads(printed)["message"]
+    kept = Path(found[0]["file"]).read_text()
+    assert ("</pre><script>alert(1)</script>\\u001b[2J" in kept, "\x1b" in kept) == (True, False)
     findings = json.loads(Path("s.json").read_text())["runs"][0]["results"]
     assert [each["locations"][0]["physicalLocation"]["region"]["startLine"] for each in findings] == [3, 3]
     assert all(each["replay"] in str(ElementTree.parse("j.xml").findtext("*/failure")) for each in found)
