@@ -13,7 +13,7 @@ from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
 from kubeproof.impl.control_plane.faults import FAULTS
 from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.models import catalogue
-from tools.manual import bugs, commands, guarantees, language, python, raft, scenarios, specifications
+from tools.manual import bugs, commands, guarantees, language, operators, python, raft, scenarios, specifications
 from tools.manual.markdown import code, table
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -41,8 +41,8 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
             table, ("property", "what it says", "what it needs"), [(code(each.id), each.sentence, each.needs) for each in OF_LOGS]
         )
     },
-    "checking-traces.md": {"properties": lambda: table(("property", "what it says", "source"), raft.properties())},
     "differences.md": {"gaps": lambda: table(("kind", "field or subresource", "consequence"), map(_gap, GAPS))},
+    "operators.md": {"faults": operators.tabulate_faults},
     "reference/bugs.md": {"bugs": bugs.all_bugs},
     "reference/commands.md": {"commands": commands.sections},
     "reference/language.md": {"language": language.sections},
@@ -56,6 +56,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
         "raft faults": _glossary(("`--faults`", "what happens"), raft.FAULTS),
         "raft options": _glossary(("`--option`", "default"), raft.OPTIONS),
     },
+    "reference/traces.md": {"properties": lambda: table(("property", "what it says", "source"), raft.properties())},
 }
 """The function that generates each table, by the name of its page and its own name."""
 NAMES = (*TABLES, *(f"specifications/{name}.md" for name in ("README", *catalogue.NAMES)))

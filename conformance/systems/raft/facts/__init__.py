@@ -1,1 +1,1 @@
-"""Facts: the changes of state that the hooks of any Raft library print (docs/checking-traces.md)."""
+"""Facts: the changes of state that the hooks of any Raft library print (docs/reference/traces.md)."""
