@@ -48,12 +48,15 @@ class Stage(NamedTuple):
 
 
 INSTALL = Stage("install")
+PARTS_MAX = 100
 
 
 def parse_event(text: str) -> tuple[Stage, ...]:
     """The stages of an event, of which the first is the installation. Raises InvalidInput."""
     stages, history, count = [INSTALL], [INSTALLED], 0
     parts = [[name.strip() for name in part.split("+")] for part in text.split(",")]
+    if sum(map(len, parts)) > PARTS_MAX:
+        raise InvalidInput("--event", None, f"expected at most {PARTS_MAX} events in one, got {sum(map(len, parts)):,}")
     for names in parts[1:] if parts[0] == ["install"] else parts:
         versions = []
         for name in names:

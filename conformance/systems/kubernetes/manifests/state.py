@@ -6,7 +6,8 @@ that states which differ only in names are the same. What a node holds is intern
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable
+from collections import Counter
+from collections.abc import Callable, Hashable, Sequence
 from typing import Generic, NamedTuple, TypeVar
 
 from kubeproof.conformance.systems.kubernetes.manifests.events import INSTALLED, Version
@@ -27,6 +28,8 @@ UP, DRAINING, UPGRADING, CORDONED, DEAD, UNREACHABLE = range(6)
 NOW = 1_767_225_600.0
 """The time of every call of impl/. What waits for a time is a step of its own instead, which may come at any moment."""
 LONG_AGO = timestamp(NOW - 1_000_000)
+SINGLE_CHANGES_MAX = 100
+"""Each single change copies and remembers all pods of its node. For more changes, that is slower than counting the pods."""
 
 Key = TypeVar("Key", bound=Hashable)
 Value = TypeVar("Value")
@@ -151,8 +154,10 @@ class Hosts:
         self._changed: Memo[tuple[int, int, int], int] = Memo(self._change)
         assert self.numbers[Host()] == 0
 
-    def changed(self, state: State, changes: Iterable[PodChange]) -> State:
+    def changed(self, state: State, changes: Sequence[PodChange]) -> State:
         """The state after some changes of pods."""
+        if len(changes) > SINGLE_CHANGES_MAX:
+            return self._change_at_once(state, changes)
         nodes, waiting = [*state.nodes], state.waiting
         for _, source, before, target, after, _ in changes:
             if source == target != NOWHERE:
@@ -196,6 +201,18 @@ class Hosts:
     def _new(self, host: Host) -> int:
         self.all.append(host)
         return len(self.all) - 1
+
+    def _change_at_once(self, state: State, changes: Sequence[PodChange]) -> State:
+        pods = {place: Counter(self.all[number].pods) for place, number in enumerate(state.nodes)}
+        pods[NOWHERE] = Counter(state.waiting)
+        for each in changes:
+            if each.before != GONE:
+                pods[each.source][each.before] -= 1
+            if each.after != GONE:
+                pods[each.target][each.after] += 1
+        held = {place: tuple(sorted(some.elements())) for place, some in pods.items()}
+        nodes = [self.numbers[self.all[number]._replace(pods=held[place])] for place, number in enumerate(state.nodes)]
+        return state._replace(nodes=tuple(nodes), waiting=held[NOWHERE])
 
     def _change(self, key: tuple[int, int, int]) -> int:
         number, before, after = key

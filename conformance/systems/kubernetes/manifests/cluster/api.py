@@ -114,12 +114,16 @@ class Api:
             self.handle(merge(path, {"status": {"hard": None, "used": None}}))
         return "" if response.code == CREATED else str(response.body["message"])
 
-    def exceeds_quota(self, namespace: str, present: Iterable[Json]) -> bool:
-        """Whether these objects use more than a quota of their namespace allows."""
-        statuses = self._quota_statuses(namespace, present).values()
-        return any(
-            parse(used).nanos > parse(each["hard"][name]).nanos for each in statuses for name, used in each["used"].items()
-        )
+    def exceeds_quota(self, namespace: str, copies: Iterable[tuple[Json, int]]) -> bool:
+        """Return whether so many copies of each object use more than a quota of their namespace allows."""
+        empty = self._quota_statuses(namespace, ())
+        before = _read_amounts(empty, "used")
+        used = dict(before)
+        for value, count in copies:
+            for key, amount in _read_amounts(self._quota_statuses(namespace, [value]), "used").items():
+                used[key] += count * (amount - before[key])
+        hard = _read_amounts(empty, "hard")
+        return any(amount > hard[key] for key, amount in used.items())
 
     def _quota_statuses(self, namespace: str, present: Iterable[Json]) -> dict[str, Json]:
         view, statuses = view_of([*self.quotas[namespace], *present]), {}
@@ -231,3 +235,8 @@ def _stable(value: Json) -> Json:
     metadata = {name: each for name, each in value["metadata"].items() if name != "managedFields"}
     uid = "/".join([value["kind"], metadata.get("namespace", ""), metadata["name"]])
     return value | {"metadata": metadata | {"uid": uid, "resourceVersion": "1"}}
+
+
+def _read_amounts(statuses: dict[str, Json], field: str) -> dict[tuple[str, str], int]:
+    """Return what quotas have in a field of their status, by the quota and the resource."""
+    return {(path, name): parse(text).nanos for path, status in statuses.items() for name, text in status[field].items()}

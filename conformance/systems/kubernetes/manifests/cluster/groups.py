@@ -105,18 +105,16 @@ class Relations:
     def _limited(self, stages: tuple[Stage, ...]) -> frozenset[str]:
         """The namespaces in which the pods of all workloads, terminating ones included, may exceed a quota."""
         api, namespaces = self._inventory.api, self._inventory.api.quotas.keys() & self._by_namespace.keys()
-        unbounded = {each.ref.namespace for each in self._inventory.workloads if each.is_too_large(stages)}
-        return frozenset([each for each in namespaces if each in unbounded or api.exceeds_quota(each, self._most(each, stages))])
+        return frozenset([each for each in namespaces if api.exceeds_quota(each, self._most(each, stages))])
 
-    def _most(self, namespace: str, stages: Sequence[Stage]) -> Iterator[Json]:
+    def _most(self, namespace: str, stages: Sequence[Stage]) -> Iterator[tuple[Json, int]]:
         # A pod on a node that is drained or lost uses quota while its replacement is created.
         replaced = sum(len(stage.events) for stage in stages)
-        for number, workload in enumerate(self._by_namespace[namespace]):
+        for workload in self._by_namespace[namespace]:
             count = workload.peak(stages) + replaced * workload.replicas(stages) * (workload.ref.kind != "Pod")
             count *= len(self._inventory.nodes) if workload.ref.kind == "DaemonSet" else 1
-            for version, sample in enumerate(self._inventory.samples[workload]):
-                for copy in range(count):
-                    yield {**sample.object, "metadata": sample.object["metadata"] | {"name": f"{number}-{version}-{copy}"}}
+            for sample in self._inventory.samples[workload]:
+                yield {**sample.object}, count
 
     def _of_service(self, service: Json) -> list[Workload]:
         selectors = [service["spec"]["selector"], self._inventory.old_selectors.get(ref_of(service))]

@@ -91,7 +91,7 @@ class Storage:
             while request := resume(step, response):
                 body, response = json.loads(request.body), Response(201, {})
                 if Key(namespace, body["metadata"]["name"]) not in self.numbers:
-                    present = [each.object for each in self.claims if not each.rejection and "status" in each.object]
+                    present = (each.object for each in self.claims if not each.rejection and "status" in each.object)
                     rejection = self._api.quota_rejection(PERSISTENT_VOLUME_CLAIMS, namespace, body, present)
                     claim = body | {"kind": "PersistentVolumeClaim", "metadata": body["metadata"] | {"namespace": namespace}}
                     self._add(self._api.defaulted(claim), rejection)

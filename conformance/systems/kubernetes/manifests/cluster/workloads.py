@@ -13,8 +13,8 @@ ROLLING = ("Deployment", "StatefulSet", "DaemonSet")
 KINDS = (*ROLLING, "ReplicaSet", "Job", "Pod")
 RESTARTED = "kubectl.kubernetes.io/restartedAt"
 NEVER_READY = "kubeproof.io/never-ready"
-REPLICAS_MAX = 2_000
-"""A workload with more is not explored. One reconcile reads all its pods, and cannot be interrupted by a limit."""
+REPLICAS_MAX = 10_000
+"""A workload with more is not explored. A limit cannot interrupt a reconcile, and one that reads so many pods takes a second."""
 
 
 @dataclass(frozen=True, eq=False)

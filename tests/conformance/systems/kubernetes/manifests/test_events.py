@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Outcome
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Problem
 from kubeproof.conformance.systems.kubernetes.manifests.reading import read_inputs
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem
+from kubeproof.conformance.systems.kubernetes.manifests.state import DEAD, GONE, NOWHERE, Host, Hosts, PodChange, State
 from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import processes
@@ -215,7 +216,30 @@ def test_two_billion_replicas_are_unknown_at_once(kind: str) -> None:
     quota = b.namespaced("ResourceQuota", "pods", hard={"pods": "10"})
     found = outcome([*b.nodes(3), quota, b.workload("web", 2_000_000_000, kind, **spec), b.service("web")], "rollout")
     assert {*found.properties.values()} == {"unknown"}
-    assert found.reasons == (f"the search of {kind} web did not finish ({kind} web has more than 2,000 pods)",)
+    assert found.reasons == (f"the search of {kind} web did not finish ({kind} web has more than 10,000 pods)",)
+
+
+def test_thousands_of_replicas_are_explored():
+    quota = b.namespaced("ResourceQuota", "pods", hard={"pods": "1000000"})
+    problem = Problem((*b.nodes(3), quota, b.workload("web", 5_000)))
+    (stopped,) = explore(problem, ["rollout"], Limits(0.2)).outcomes
+    assert "time limit" in stopped.reasons[0]
+
+
+def test_many_changes_at_once_equal_the_single_ones():
+    hosts = Hosts()
+    changes = [PodChange(None, NOWHERE, GONE, NOWHERE, number % 7) for number in range(200)]
+    changes += [PodChange(None, NOWHERE, number % 7, number % 2, 32 + number % 3) for number in range(90)]
+    changes += [PodChange(None, 0, 32, 0, GONE), PodChange(None, 1, 33, 1, 34)]
+    first = one_by_one = State((0, 0, hosts.numbers[Host(DEAD, (5,), (1,))]), (3,), (), ())
+    for each in changes:
+        one_by_one = hosts.changed(one_by_one, [each])
+    assert hosts.changed(first, changes) == one_by_one
+
+
+def test_an_event_has_a_bounded_number_of_parts():
+    with pytest.raises(InvalidInput, match="at most 100 events in one, got 3,000"):
+        parse_event(",".join(["rollout"] * 3_000))
 
 
 def test_a_limit_stops_the_admission_of_many_objects() -> None:
