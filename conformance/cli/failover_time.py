@@ -8,8 +8,8 @@ import click
 
 from kubeproof.conformance.cli.durations import Duration
 from kubeproof.conformance.cli.options import report_options
-from kubeproof.conformance.cli.output import Report, row
-from kubeproof.conformance.report.results import lines_for_people
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.report.timing import format_timing
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
@@ -53,7 +53,7 @@ def failover_time(lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio
         details: dict[str, object] = {"failures": rows, "outage_survived": float(outage_survived(timing, ratio))}
         return Result(subject, "timing", verdict, "one_leader" if unsafe else None, message, details=details)
 
-    return report.judge("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], judge, _lines)
+    return report.judge("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], judge, format_timing)
 
 
 def _ratio(text: str) -> Fraction:
@@ -68,17 +68,3 @@ def _ratio(text: str) -> Fraction:
 
 def _number(value: Fraction | None) -> float | None:
     return None if value is None else float(value)
-
-
-def _lines(result: Result) -> list[str]:
-    failures = result.details.get("failures")
-    if not isinstance(failures, dict):
-        return lines_for_people(result)
-    widths = 16, 18, 0
-    table = [row(*zip(("after", "without a leader", "two leaders"), widths, strict=True))]
-    for name, times in failures.items():
-        together = "no" if times["together"] is None else f"for up to {times['together']:g} s"
-        alone = f"{times['first']:g} to {times['last']:g} s"
-        table.append(row(*zip((name, alone, together), widths, strict=True)))
-    table.append(f"the leader survives an outage of the API server that is shorter than {result.details['outage_survived']:g} s")
-    return [*lines_for_people(result), *[f"          {line}" for line in table]]

@@ -19,6 +19,7 @@ from kubeproof.conformance.report.results import in_time_order, label_of, title_
 from kubeproof.conformance.report.sequence import Diagram, draw_sequence
 from kubeproof.conformance.report.store import format_needs
 from kubeproof.conformance.report.time_axis import legend_of, time_axis_of
+from kubeproof.conformance.report.timing import format_failures
 from kubeproof.conformance.run.properties import counted, unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.table import table
@@ -26,7 +27,7 @@ from kubeproof.conformance.schedule.table import table
 FOLDER = Path(__file__).parent
 HIDDEN = {
     *("evidence", "violations", "leaders", "core", "legal_prefix", "picture", "diff", "counterexample", "replay", "run"),
-    *("properties", "levels", "guard", "line", "covered"),
+    *("properties", "levels", "guard", "line", "covered", "violation", "outage_survived"),
 }
 """Details that have a place of their own on the page."""
 IN_MESSAGE = {"event", "accepted", "node", "reason", "field", "expected", "seen"}
@@ -83,7 +84,7 @@ def section(result: Result) -> Section:
     evidence = in_time_order(cast(Sequence[Mapping[str, object]], details.get("evidence") or ()), result)
     hidden = HIDDEN | (IN_MESSAGE if "reason" in details else set()) | (AS_USUAL if details.get("as_expected") else set())
     figures = {name: value for name, value in details.items() if name not in hidden and isinstance(value, int | float | str)}
-    if "states" in details:  # a run of a specification, which has no actors
+    if result.kind == "proof":  # a run of a specification, which has no actors
         return Section(result, {}, evidence, "", "")
     if incidents(result):  # they have their own evidence and pictures
         return Section(result, figures, (), "", "")
@@ -163,7 +164,9 @@ def data_of(history: History, violation: int | None, causes: Collection[object] 
 
 def figure(value: object) -> str:
     """A number or a word as people read it."""
-    return f"{value:,}" if type(value) is int else f"{value:.3g}" if isinstance(value, float) else str(value).lower()
+    if isinstance(value, bool):
+        return str(value).lower()
+    return f"{value:,}" if isinstance(value, int) else f"{value:.3g}" if isinstance(value, float) else str(value)
 
 
 def shown(result: Result) -> tuple[str, str]:
@@ -223,8 +226,10 @@ def matrix(proofs: Iterable[Result]) -> Proofs:
 
 
 def text(result: Result) -> str:
-    """What the terminal shows as a text: how the output of a datadriven test differs, the nodes for a pod, or a store's needs."""
+    """What the terminal shows as a text: a diff, the nodes for a pod, a store's needs, or the times of failovers."""
     details = result.details
+    if result.kind == "timing":
+        return "\n".join(format_failures(result))
     if "needs" in details:
         return "\n".join(format_needs(result))
     return "\n".join(table(details)) if "refused" in details and "scores" in details else str(details.get("diff") or "")

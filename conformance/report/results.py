@@ -25,7 +25,13 @@ COLOURED = {verdict: click.style(verdict.value.upper().ljust(8), fg=colour, bold
 # Integers in the details of a result that are not amounts.
 _NO_FIGURES = frozenset({"accepted", "event", "line", "nodes", "seed", "cache_lag_s"})
 
-_LABELS = {"distinct": "states", "outside": "beyond the bounds", "ends": "terminal", "commit": "entries committed"}
+_LABELS = {
+    "distinct": "states",
+    "outside": "beyond the bounds",
+    "ends": "terminal",
+    "commit": "entries committed",
+    "cache_lag_s": "seconds of cache lag",
+}
 _SINGULAR = {"entries committed": "entry committed"} | {
     each: each[:-1] for each in ("states", "steps", "events", "tests", "elections", "attempts")
 }

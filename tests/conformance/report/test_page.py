@@ -155,6 +155,26 @@ def test_nodes_and_differences_are_shown(tmp_path: Path) -> None:
     assert "-term 1\n+term 2" in page
 
 
+@pytest.mark.parametrize(
+    ("arguments", "texts"),
+    [
+        (["bugs", "controller-stale-leader"], ["With the bug: ", "<li>1. ", "states <b>"]),
+        (["failover-time"], ["slow API server   0 to 11.8 s", "shorter than 8 s"]),
+    ],
+)
+def test_the_page_has_what_the_terminal_prints(tmp_path: Path, arguments: list[str], texts: list[str]) -> None:
+    CliRunner().invoke(cli, [*arguments, "--report", str(tmp_path / "page.html")])
+    page = (tmp_path / "page.html").read_text()
+    assert [text for text in texts if text not in page] == []
+
+
+def test_a_failed_proof_is_open(tmp_path: Path) -> None:
+    proofs = [Result(f"raft {each.value}", "proof", each, details={"spec": "raft"}) for each in (Verdict.HOLDS, Verdict.UNKNOWN)]
+    page = write(tmp_path / "page.html", *proofs).read_text()
+    assert '<details open><summary><span class="verdict unknown">' in page
+    assert '<details><summary><span class="verdict holds">' in page
+
+
 def test_a_missing_extra_is_reported_before_the_work(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("kubeproof.conformance.report.find_spec", lambda _name: None)
     done = CliRunner().invoke(cli, ["check", "absent", "--report", "page.html"])

@@ -1,0 +1,27 @@
+"""The result of `kubeproof failover-time` as text: the verdict, and a row for each kind of failure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import cast
+
+from kubeproof.conformance.report.results import lines_for_people
+from kubeproof.conformance.run.verdict import Result
+
+
+def format_timing(result: Result) -> list[str]:
+    """Return the result for people."""
+    return [*lines_for_people(result), *[f"          {line}" for line in format_failures(result)]]
+
+
+def format_failures(result: Result) -> list[str]:
+    """Return the table of the failures. An invalid timing has none."""
+    failures = cast(Mapping[str, Mapping[str, float | None]], result.details.get("failures"))
+    if not failures:
+        return []
+    rows = [("after", "without a leader", "two leaders")]
+    for name, times in failures.items():
+        together = "no" if times["together"] is None else f"for up to {times['together']:g} s"
+        rows.append((name, f"{times['first']:g} to {times['last']:g} s", together))
+    outage = f"the leader survives an outage of the API server that is shorter than {result.details['outage_survived']:g} s"
+    return [*(f"{name:16}  {alone:18}  {together}" for name, alone, together in rows), outage]
