@@ -1,6 +1,6 @@
-"""What the API server takes from libraries: RE2, and the parser of CEL. They arrive as an argument, like the clock.
+"""What the API server takes from libraries: RE2, which CEL needs too. It arrives as an argument, like the clock.
 
-A server without them skips what needs them, and says so in a warning.
+A server without it skips what needs it, and says so in a warning.
 """
 
 from __future__ import annotations
@@ -30,13 +30,10 @@ class Pattern(Protocol):
 
 
 class Libraries(Hashable, Protocol):
-    """Both methods are pure functions."""
+    """The method is a pure function."""
 
     def pattern(self, text: str) -> Pattern:
         """Compile a regular expression. Raises ValueError with the reason."""
-
-    def parse_cel(self, text: str) -> bytes:
-        """Parse an expression and expand its macros, into the protobuf message cel.expr.ParsedExpr. Raises ValueError."""
 
 
 def warn_of_skipped(warnings: list[str], what: str) -> None:

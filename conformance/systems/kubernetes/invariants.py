@@ -13,7 +13,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver import schema
 from kubeproof.impl.apiserver.cel import types
-from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked, parsed
+from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked, parse
 from kubeproof.impl.apiserver.cel.syntax import CompileError, Node
 from kubeproof.impl.apiserver.cel.values import EvaluationError, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
@@ -165,7 +165,7 @@ def _compiled(expression: str) -> tuple[Program, tuple[str, ...]]:
 
 def _tree(expression: str) -> tuple[Node, tuple[str, ...]]:
     """Parse an expression, and make a variable of each call of objects(). So all kinds are known before anything runs."""
-    tree, names = parsed(LIBRARIES, expression), {}
+    tree, names = parse(expression), {}
     for node in tree.walk():
         if (node.kind, node.name) == ("call", FUNCTION):
             if len(node.parts) != 1 or not isinstance(name := node.parts[0].value, str):

@@ -1,9 +1,9 @@
 """The Common Expression Language as Kubernetes has it (apiserver, pkg/cel). programs.py is the way in.
 
-google-re2 matches patterns, and cel-expr-python parses expressions. Both are imported on first use, and reach the server as an
-argument (`impl/apiserver/libraries.py`).
+google-re2 matches patterns. It is imported on first use, and reaches the server as an argument (`impl/apiserver/libraries.py`).
 
-Types, costs and evaluation are here, because the evaluator of cel-expr-python 0.1.4 cannot give Kubernetes' verdicts:
+All else is here. The parser of cel-python 0.5 has no optional values (`a.?b`). cel-expr-python 0.1.4 takes 63 MB, has wheels for
+few systems, and cannot give Kubernetes' verdicts:
 
 - It neither estimates nor counts cost, by which definitions and objects are refused.
 - It stops after 10,000 rounds of loops. Kubernetes compares each pair of 377 numbers, which are 142,000 rounds.

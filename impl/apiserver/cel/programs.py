@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
 from functools import cache, lru_cache
 from typing import Any
 
@@ -12,12 +11,13 @@ from kubeproof.impl.apiserver.cel.checker import check_types
 from kubeproof.impl.apiserver.cel.evaluator import Cancelled, Evaluation, code_of
 from kubeproof.impl.apiserver.cel.functions import Overload
 from kubeproof.impl.apiserver.cel.literals import check_literals
-from kubeproof.impl.apiserver.cel.syntax import CompileError, Node, read_tree
+from kubeproof.impl.apiserver.cel.parser import parse
+from kubeproof.impl.apiserver.cel.syntax import CompileError, Node
 from kubeproof.impl.apiserver.cel.types import Type
 from kubeproof.impl.apiserver.cel.values import CALL_LIMIT, EvaluationError
 from kubeproof.impl.apiserver.libraries import Libraries
 
-__all__ = ["Budget", "CompileError", "Program", "TooExpensive", "checked", "compile_", "parsed"]
+__all__ = ["Budget", "CompileError", "Program", "TooExpensive", "checked", "compile_", "parse"]
 
 
 class TooExpensive(EvaluationError):
@@ -68,27 +68,15 @@ def compile_(libraries: Libraries, text: str, variables: Mapping[str, Type], *, 
 
 @lru_cache(2048)
 def _compiled(libraries: Libraries, text: str, variables: tuple[tuple[str, Type], ...], has_patches: bool) -> Program:
-    return checked(libraries, parsed(libraries, text), dict(variables), has_patches=has_patches)
-
-
-def parsed(libraries: Libraries, text: str) -> Node:
-    """Return the tree of an expression, without types. Raises CompileError."""
-    with _compiling():
-        return read_tree(libraries.parse_cel(text))
+    return checked(libraries, parse(text), dict(variables), has_patches=has_patches)
 
 
 def checked(libraries: Libraries, tree: Node, variables: Mapping[str, Type], *, has_patches: bool = False) -> Program:
     """Check the types of a tree, which is changed in place. Raises CompileError."""
-    with _compiling():
+    try:
         check_types(tree, variables, _functions(has_patches), has_patches=has_patches)
         check_literals(tree, libraries)
         return Program(tree, libraries)
-
-
-@contextmanager
-def _compiling() -> Iterator[None]:
-    try:
-        yield
     except ValueError as error:
         raise CompileError(str(error)) from None
     except RecursionError:

@@ -100,7 +100,7 @@ def test_large_libraries_are_not_loaded_for_the_start() -> None:
     command = [sys.executable, "-X", "importtime", server.PROGRAM, "serve", "--", "sh", "-c", "echo started >&2; kill -INT $$"]
     imports, started, _ = subprocess.run(command, capture_output=True, text=True, check=False).stderr.partition("started\n")
     assert started
-    assert not {"numpy", "re2", "cel_expr_python", "grpc", "z3"} & {line.split()[-1] for line in imports.splitlines()}
+    assert not {"numpy", "re2", "grpc", "z3"} & {line.split()[-1] for line in imports.splitlines()}
 
 
 def test_a_signal_stops_the_command_its_children_and_the_cluster() -> None:

@@ -195,7 +195,7 @@ def test_refused_definitions(send: Send, spec: Any, field: str) -> None:
 
 
 def test_an_expression_beyond_the_parser_is_refused_with_advice() -> None:
-    [cause] = refusals(Client().send, ruled(NUMBER, " + ".join(["self"] * 40) + " > 0"))
+    [cause] = refusals(Client().send, ruled(NUMBER, " + ".join(["self"] * 220) + " > 0"))
     assert "(a + b) + (c + d)" in cause["message"]
 
 
@@ -272,4 +272,4 @@ def test_libraries_are_imported_on_first_use() -> None:
     libraries = "kubeproof.conformance.systems.kubernetes.host.libraries"
     code = f"import sys, {libraries}, kubeproof.impl.apiserver.alone; print(*sys.modules)"
     modules = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.split()
-    assert not {"re2", "cel_expr_python", "kubeproof.impl.apiserver.cel.programs"} & {*modules}
+    assert not {"re2", "kubeproof.impl.apiserver.cel.programs"} & {*modules}

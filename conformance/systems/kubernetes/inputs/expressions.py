@@ -14,7 +14,7 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.cel import types
-from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked, parsed
+from kubeproof.impl.apiserver.cel.programs import Budget, Program, checked, parse
 from kubeproof.impl.apiserver.cel.syntax import CompileError
 from kubeproof.impl.apiserver.cel.values import EvaluationError
 from kubeproof.impl.apiserver.strategy import Object
@@ -102,4 +102,4 @@ def _drop_nulls(value: Any) -> Any:
 
 @lru_cache(256)
 def _compile(expression: str) -> Program:
-    return checked(LIBRARIES, parsed(LIBRARIES, expression), dict.fromkeys(VARIABLES, types.DYN))
+    return checked(LIBRARIES, parse(expression), dict.fromkeys(VARIABLES, types.DYN))
