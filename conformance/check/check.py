@@ -32,6 +32,7 @@ from kubeproof.conformance.run.ndjson import line_ends, text_blocks, whole_lines
 from kubeproof.conformance.run.properties import judged_as, substantiated
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
+from kubeproof.conformance.workers.executor import WorkerLost
 
 EVENTS_BETWEEN_LIMITS = 512
 _LONGEST_BEGINNING = 1 << 16
@@ -56,13 +57,14 @@ def check_file(
     rules: str | None = None,
     cache_lag_s: float | None = None,
     scheduler_profiles: Sequence[str] = (),
+    jobs: int = 1,
 ) -> Result:
     """Judge a recording: a file, or a folder. `format_` is the name of a format, or None to recognise it by content.
 
     With `all_violations`, recorded answers are judged behind the first wrong one, too. `model` replaces that of the format.
     `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has several.
     `cache_lag_s` is how stale the caches of Kubernetes' components may be, and `scheduler_profiles` are further ones of
-    kube-scheduler.
+    kube-scheduler. Long audit logs are read by `jobs` processes.
     """
 
     def recognised() -> tuple[str, Open]:
@@ -70,11 +72,10 @@ def check_file(
             folder = _recognise_folder(path, format_)
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
-            return folder.name, partial(
-                _judge_folder, folder, Path(path), limits, _keywords(path, folder, invariants, cache_lag_s, scheduler_profiles)
-            )
+            keywords = _keywords(path, folder, invariants, cache_lag_s, scheduler_profiles, jobs)
+            return folder.name, partial(_judge_folder, folder, Path(path), limits, keywords)
         row, first, blocks = _recognise(path, format_, limits)
-        keywords = _keywords(path, row, invariants, cache_lag_s, scheduler_profiles)
+        keywords = _keywords(path, row, invariants, cache_lag_s, scheduler_profiles, jobs)
         if rules is not None:
             row = _with_rules(path, row, rules)
         if isinstance(row, WholeFormat):
@@ -91,10 +92,10 @@ def _judge_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Map
 
 
 def _keywords(
-    path: str, row: AnyFormat, invariants: Sequence[object], cache_lag_s: float | None, profiles: Sequence[str]
+    path: str, row: AnyFormat, invariants: Sequence[object], cache_lag_s: float | None, profiles: Sequence[str], jobs: int
 ) -> dict[str, Any]:
     if not isinstance(row, Format) and row.takes_invariants:
-        return {"invariants": invariants, "cache_lag_s": cache_lag_s, "scheduler_profiles": profiles}
+        return {"invariants": invariants, "cache_lag_s": cache_lag_s, "scheduler_profiles": profiles, "jobs": jobs}
     if invariants or profiles:
         options = "--always and --eventually" if invariants else "--scheduler-profile"
         raise InvalidInput(path, None, f"expected logs of Kubernetes with {options}, got {row.name}")
@@ -131,6 +132,7 @@ def check_merged(
     clock_skew: float | None = None,
     cache_lag_s: float | None = None,
     scheduler_profiles: Sequence[str] = (),
+    jobs: int = 1,
 ) -> Result:
     """Judge the recordings of several servers as one. The result's `line` is None; its evidence names files and lines."""
     places: list[Callable[[int], tuple[str, int]]] = []
@@ -145,7 +147,7 @@ def check_merged(
                 raise InvalidInput(path, None, f"expected a trace of the format {names} with --merge, got {other.name}")
         assert row.merge is not None
         recordings = [Recording(path, blocks) for path, _, _, blocks in found]
-        keywords = _keywords(paths[0], row, invariants, cache_lag_s, scheduler_profiles)
+        keywords = _keywords(paths[0], row, invariants, cache_lag_s, scheduler_profiles, jobs)
         if clock_skew is not None:
             if not (isinstance(row, Format) and row.takes_clock_skew):
                 raise InvalidInput(paths[0], None, f"expected facts of Raft with --clock-skew, got {row.name}")
@@ -214,7 +216,7 @@ def _check(
     except InvalidInput as error:
         verdict, message = Verdict.INVALID, shortened(str(error))
         details["line"] = error.line
-    except (LimitReached, MemoryError) as limit:
+    except (LimitReached, WorkerLost, MemoryError) as limit:
         reason = "no memory left" if isinstance(limit, MemoryError) else str(limit)
         verdict, message = Verdict.UNKNOWN, f"{reason}; {checker.events if checker else 0} events were accepted"
     if checker is not None:

@@ -15,7 +15,7 @@ import click
 from kubeproof.conformance.cli.options import OneOf, cluster_option, engine_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import check_lines
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
 
 if TYPE_CHECKING:
@@ -51,6 +51,9 @@ def _formats() -> list[str]:
 @click.option(
     "--scheduler-profile", "profiles", multiple=True, metavar="NAME", help="A further profile of kube-scheduler. Repeatable."
 )
+@click.option(
+    "--jobs", type=click.IntRange(min=1), metavar="N", help="Read audit logs with N processes. Default: one for each processor."
+)
 @cluster_option
 @engine_options
 def check(
@@ -65,6 +68,7 @@ def check(
     eventually: tuple[str, ...],
     cache_lag_s: float | None,
     profiles: tuple[str, ...],
+    jobs: int | None,
     cluster: Cluster | None,
     report: Report,
 ) -> int:
@@ -95,14 +99,15 @@ def check(
     options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants, "rules": rules}
     assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": profiles}
     options |= assumed
+    jobs = jobs or available_processors()
     if merge:
-        merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, **assumed)
+        merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, jobs=jobs, **assumed)
         return report.judge("check", [" ".join(paths)], lambda _, limits: merged(limits=limits), lines)
     if cluster is not None:
         judge = partial(_check_alone, model=model, **options)
         return report.judge("check", paths, judge, lines, cluster)
     with chosen_model(model) as chosen:
-        judge = partial(_check, chosen=chosen, **options)
+        judge = partial(_check, chosen=chosen, jobs=jobs, **options)
         return report.judge("check", paths, judge, lines)
 
 

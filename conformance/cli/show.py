@@ -10,6 +10,7 @@ from kubeproof.conformance.cli.options import OneOf
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.limits import available_processors
 
 
 @click.command()
@@ -33,7 +34,7 @@ def report(paths: tuple[str, ...], out: str) -> int:
     require_extra()
     with replacing(out) as file:
         code = Report(as_json=False, files=((write_report, file),)).judge(
-            "check", paths, lambda path, limits: check_file(path, None, limits), incident_lines
+            "check", paths, lambda path, limits: check_file(path, None, limits, jobs=available_processors()), incident_lines
         )
     click.echo(f"{out}: open it in a browser")
     return code

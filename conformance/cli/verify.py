@@ -188,7 +188,7 @@ def _job(subject: Subject, threads: int | None = None, *, keep_steps: bool = Fal
             return explore_scenario(name, own.scenario(), limits, replace(how, refines=subject.refines))
 
     def check(path: str, limits: Limits) -> Result:
-        result = check_file(path, None, limits)
+        result = check_file(path, None, limits, jobs=available_processors())
         return replace(result, details={**result.details, "replay": shlex.join(["kubeproof", "check", path])})
 
     match subject.kind:

@@ -45,11 +45,12 @@ def check(
     if not names:
         raise TypeError("check() needs a path")
     assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": scheduler_profiles}
+    jobs = available_processors()
     if len(names) == 1 and clock_skew_s is None:
-        return outcome(Checked, check_file(names[0], format_, limits, rules=rules, **assumed))
+        return outcome(Checked, check_file(names[0], format_, limits, rules=rules, jobs=jobs, **assumed))
     if rules is not None:
         raise TypeError("check() takes one path, and no clock_skew_s, with rules")
-    return outcome(Checked, check_merged(names, format_, limits, clock_skew=clock_skew_s, **assumed))
+    return outcome(Checked, check_merged(names, format_, limits, clock_skew=clock_skew_s, jobs=jobs, **assumed))
 
 
 def explore(

@@ -133,7 +133,7 @@ class WholeFormat(NamedTuple):
     `with_model` returns the row that judges by another model of the recorded object, if that can be chosen. `merge` judges
     several files as one. A row that `recognises_start`, the first bytes of a file, gets blocks that may end inside of a line.
     One that `accepts` a block gets the file if no other format follows soon. If it `takes_invariants`, its functions
-    have the further arguments `invariants`, with those of the user, `cache_lag_s` and `scheduler_profiles`.
+    have the further arguments `invariants`, with those of the user, `cache_lag_s`, `scheduler_profiles` and `jobs`.
     """
 
     name: str

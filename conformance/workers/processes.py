@@ -3,21 +3,68 @@
 from __future__ import annotations
 
 import signal
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Generator, Iterable, Iterator
 from contextlib import suppress
-from multiprocessing import get_all_start_methods, get_context
+from itertools import chain
+from multiprocessing import current_process, get_all_start_methods, get_context
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
-from typing import Any
+from typing import Any, TypeVar
 
 from kubeproof.conformance.run.children import exit_with_parent
 from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
 from kubeproof.conformance.workers.pool import Pool
 
+T = TypeVar("T")
+R = TypeVar("R")
+
+AHEAD = 3
+"""For each process, so many tasks may be in flight or wait for an earlier one."""
+
 
 def processes(count: int) -> Executor:
     """Up to this many processes. A single one is this process itself, and where processes cannot be forked it is the only one."""
-    return Processes(count) if count > 1 and "fork" in get_all_start_methods() else InProcess()
+    # Workers are daemons, which multiprocessing allows no children.
+    can_fork = "fork" in get_all_start_methods() and not current_process().daemon
+    return Processes(count) if count > 1 and can_fork else InProcess()
+
+
+def map_in_order(work: Callable[[T], R], tasks: Iterable[T], count: int, check: Callable[[], None]) -> Generator[tuple[T, R]]:
+    """Yield each task with its result, in the order of the tasks, from up to `count` processes. Raises WorkerLost.
+
+    An exception from `tasks` is raised in its turn, after the results of the tasks before it.
+    """
+    waiting: dict[int, T] = {}
+    results: dict[int, R] = {}
+    failures: list[Exception] = []
+
+    def number_tasks() -> Iterator[tuple[int, T]]:
+        try:
+            yield from enumerate(tasks)
+        except Exception as error:
+            failures.append(error)
+
+    def hand_out(numbered: Iterable[tuple[int, T]]) -> Iterator[tuple[int, T]]:
+        for number, task in numbered:
+            waiting[number] = task
+            yield number, task
+            if len(waiting) >= AHEAD * count:
+                return
+
+    def work_on(numbered: tuple[int, T]) -> tuple[int, R]:
+        return numbered[0], work(numbered[1])
+
+    remaining = number_tasks()
+    # A round ends early if a worker is slow or lost. Otherwise all later tasks would pile up behind its own.
+    for first in remaining:
+        turn = first[0]
+        for number, result in processes(count).over(work_on, hand_out(chain((first,), remaining)), check):
+            results[number] = result
+            while turn in results:
+                yield waiting.pop(turn), results.pop(turn)
+                turn += 1
+    if failures:
+        raise failures[0]
 
 
 class Process:

@@ -5,12 +5,13 @@ from __future__ import annotations
 import json
 import os
 import signal
+import time
 from collections.abc import Callable
 
 import pytest
 
 from kubeproof.conformance.workers.executor import WorkerLost
-from kubeproof.conformance.workers.processes import Processes, processes
+from kubeproof.conformance.workers.processes import AHEAD, Processes, map_in_order, processes
 from tests import commands
 
 
@@ -90,3 +91,24 @@ def test_simulated_seeds_have_the_results_of_single_ones() -> None:
 def test_an_exception_in_a_worker_is_raised_here() -> None:
     with pytest.raises(ZeroDivisionError):
         list(processes(2).over(lambda task: 1 // task, [1, 0, 2], lambda: None))
+
+
+def test_results_in_order_do_not_pile_up_behind_a_slow_task():
+    taken = []
+
+    def tasks():
+        for number in range(20):
+            taken.append(number)
+            yield number
+        raise ValueError("no more")
+
+    def work(number):
+        time.sleep(0.2 if number == 0 else 0)
+        return -number
+
+    results = map_in_order(work, tasks(), 2, lambda: None)
+    assert next(results) == (0, 0)
+    assert len(taken) <= 2 * AHEAD
+    assert [next(results) for _ in range(1, 20)] == [(number, -number) for number in range(1, 20)]
+    with pytest.raises(ValueError, match="no more"):
+        next(results)

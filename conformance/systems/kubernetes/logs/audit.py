@@ -19,7 +19,6 @@ from kubeproof.conformance.systems.kubernetes.logs.bodies import (
     deleted_uid,
     has_finalizers_in_spec,
 )
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.effects import find_loss, is_mutated
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Outcome, Page, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import (
@@ -31,7 +30,6 @@ from kubeproof.conformance.systems.kubernetes.logs.objects import (
     resource_named,
     version_of,
 )
-from kubeproof.conformance.systems.kubernetes.logs.processes import COMPONENTS, Actor
 from kubeproof.conformance.systems.kubernetes.logs.reading import (
     STORED_SUBRESOURCES,
     Context,
@@ -45,19 +43,13 @@ from kubeproof.conformance.systems.kubernetes.logs.reading import (
     options_of,
     read_rows,
 )
-from kubeproof.conformance.systems.kubernetes.objects.writes import actor_of
+from kubeproof.conformance.systems.kubernetes.logs.servers import Servers
 
 IRRELEVANT = re.compile(
     rb'\{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","auditID":"[^"]*","stage":"[^"]*","requestURI":"'
     rb'(?:[^"]*","verb":"(?:watch|list)"|/(?:api/v1|apis/events.k8s.io/v1)/namespaces/[^/"]*/events[/?"])'
 )
 """How Kubernetes begins the many events that say nothing about any version. Not to decode them saves time."""
-CLOCKS = 16
-"""A log that begins again more often is in no order."""
-RESTART_S = 1.0
-"""An API server that restarts writes nothing for at least so long."""
-ACTORS = 50_000
-"""So many senders are cached. Tokens rotate, so their number grows with the log."""
 VERBS = frozenset({"get", "list", "create", "update", "patch", "delete", "deletecollection"})
 NOT_STORED = frozenset({"authentication.k8s.io", "authorization.k8s.io"})
 GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
@@ -65,19 +57,6 @@ GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
 COMPARED_SUBRESOURCES = frozenset({"", "status", "scale"})
 """Others write only some fields of what they are sent."""
 DEFAULT_POLICIES = {"jobs": "Orphan", "replicationcontrollers": "Orphan"}
-SERVER = "system:apiserver"
-"""The user as which an API server sends requests to itself. Each process makes up a uid for it."""
-
-
-class _Extra(Fields, frozen=True):
-    credential: tuple[str, ...] = field(default=(), name="authentication.kubernetes.io/credential-id")
-    pod: tuple[str, ...] = field(default=(), name="authentication.kubernetes.io/pod-uid")
-
-
-class _User(Fields, frozen=True):
-    username: str = ""
-    uid: str = ""
-    extra: _Extra | None = None
 
 
 class _Reference(Fields, frozen=True):
@@ -127,8 +106,6 @@ class AuditEvent(Fields, frozen=True):
 
 
 _scale = msgspec.json.Decoder(_Scale).decode
-_user = msgspec.json.Decoder(_User).decode
-_addresses = msgspec.json.Decoder(tuple[str, ...] | None).decode
 _annotations = msgspec.json.Decoder(_Annotations | None).decode
 
 
@@ -139,18 +116,9 @@ class AuditReader:
     decode = msgspec.json.Decoder(AuditEvent).decode
     is_skipped = IRRELEVANT.match
 
-    def __init__(self, context: Context) -> None:
-        self._clocks, self._processes, self._renewals = context.clocks, context.processes, context.renewals
-        self._audited, self._clocks_seen = context.audited, 0
-        self._begin_clock()
-
-    def _begin_clock(self) -> None:
-        self._number = self._clocks.add()
-        self._clock = self._clocks.all[self._number]
-        self._clocks_seen += 1
-        self._actors: dict[tuple[bytes, bytes, str], tuple[int, str]] = {}
-        self._servers: set[str] = set()
-        self._quiet_since = 0.0
+    def __init__(self, context: Context, servers: Servers | None = None) -> None:
+        self._processes, self._renewals, self._audited = context.processes, context.renewals, context.audited
+        self.servers = servers or Servers(context.clocks, context.processes)
 
     def facts(self, place: int, event: AuditEvent) -> Sequence[Fact]:
         """The facts in a line."""
@@ -162,12 +130,10 @@ class AuditReader:
         if event.request_received_timestamp is None or event.stage_timestamp is None:
             raise facts.Malformed(place, "expected requestReceivedTimestamp and stageTimestamp")
         ended = event.stage_timestamp.timestamp()
-        if 0 <= ended - self._clock.latest < RESTART_S:
-            self._clock.latest = ended
-        else:
-            self._follow_clock(ended)
+        servers = self.servers
+        servers.pass_time(ended)
         sender = bytes(event.user), bytes(event.addresses), event.user_agent
-        actor, name = self._actors.get(sender) or self._new_actor(*sender)
+        actor, name = servers.actors.get(sender) or servers.add_actor(sender)
         if reference.subresource not in STORED_SUBRESOURCES:
             if reference.subresource == "token" and event.annotations and (noted := _annotations(event.annotations)):
                 self._processes.note_token(noted.token, actor)
@@ -175,7 +141,7 @@ class AuditReader:
         began = event.request_received_timestamp.timestamp()
         if began > ended:  # the clock was set back
             began, ended = ended, began
-        request = Request(0, place, began, ended, self._number, verb, actor, 0, "", False, name, reference.subresource)
+        request = Request(0, place, began, ended, servers.number, verb, actor, 0, "", False, name, reference.subresource)
         resource = resource_named(reference.resource, reference.api_group)
         content = bytes(event.response_object)
         is_election = resource == "leases" and reference.namespace != NODE_LEASES
@@ -224,39 +190,6 @@ class AuditReader:
     def _note_lease(self, event: AuditEvent, reference: _Reference, request: Request, holder: str = "", name: str = "") -> None:
         lease = f"{reference.namespace}/{name or reference.name}"
         self._processes.note_lease(lease, request.actor, request.ended, is_elector=_is_elector(event), holder=holder)
-
-    def _new_actor(self, user_json: bytes, addresses_json: bytes, agent: str) -> tuple[int, str]:
-        user, addresses = _user(user_json or b"{}"), _addresses(addresses_json or b"[]") or ()
-        if user.username == SERVER and user.uid and user.uid not in self._servers:
-            self._servers.add(user.uid)
-            clock = self._clock
-            clock.restarts.append(self._quiet_since)
-            clock.is_one = len(self._servers) == 1 and not clock.is_mixed
-        extra, product = user.extra or _Extra(), agent.partition("/")[0]
-        credential = "".join(extra.credential[:1])
-        # Tokens rotate while a process runs. Its pod and its certificate stay.
-        token = credential if credential.startswith("JTI=") else ""
-        lasting = "".join(extra.pod[:1]) if token or extra.pod else credential
-        actor = Actor(user.username, "".join(addresses[:1]), product, lasting, token * (product in COMPONENTS), self._number)
-        if len(self._actors) > ACTORS:
-            self._actors.clear()
-        found = self._processes.number(actor), actor_of(agent, user.username) or "a client"
-        self._actors[user_json, addresses_json, agent] = found
-        return found
-
-    def _follow_clock(self, ended: float) -> None:
-        """Where a log begins again, the next lines are of another machine."""
-        clock, back = self._clock, self._clock.latest - ended
-        if back < 0:
-            self._quiet_since, clock.latest = clock.latest, ended
-            clock.earliest = clock.earliest or ended
-        elif back <= CLOCKS_DIFFER_S:
-            clock.disorder = max(clock.disorder, back)
-        elif self._clocks_seen < CLOCKS:
-            self._begin_clock()
-            self._clock.earliest = self._clock.latest = ended
-        else:
-            clock.is_one, clock.is_mixed = False, True
 
 
 def _is_elector(event: AuditEvent) -> bool:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing
 from functools import partial
-from itertools import chain
+from itertools import chain, islice
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.run.collector import without_collector
@@ -12,10 +13,11 @@ from kubeproof.conformance.run.format import Judged, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import ComponentLogs
-from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Malformed, Outcome, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts import Malformed, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
 from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.reading import Sorted
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Settings, rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.sources import Sources, source
@@ -28,6 +30,8 @@ if TYPE_CHECKING:
 
 IN_MEMORY = 64 << 20
 """The bytes of sightings that do not wait on disk. The history, which takes them over, keeps as much of a long log."""
+STEP = 500
+"""After so many facts the history forgets old versions. What it remembers must not depend on how the logs were read."""
 
 
 def judge_recordings(
@@ -37,10 +41,12 @@ def judge_recordings(
     cache_lag_s: float | None = None,
     scheduler_profiles: Sequence[str] = (),
     rules: Sequence[OfCluster] | None = None,
+    jobs: int = 1,
 ) -> Judged:
     """Check files that belong to one history. Their blocks may end inside of a line.
 
-    The last three arguments are the Settings of the rules about controllers.
+    `cache_lag_s`, `scheduler_profiles` and `rules` are the Settings of the rules about controllers. Long audit logs are read by
+    `jobs` processes.
     """
     settings = Settings(rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
     judge = Judge([*map(_rule_for, invariants)], settings)
@@ -52,7 +58,7 @@ def judge_recordings(
             _follow(judge, files)
         else:
             with without_collector():
-                _take_all(judge, files, limits)
+                _take_all(judge, files, jobs, limits)
         judge.end()
     except Malformed as error:
         raise InvalidInput(*files.place(error.place), str(error)) from error
@@ -69,23 +75,23 @@ def _rule_for(invariant: Invariant) -> Callable[[Shared], Rule]:
     return partial(UsersInvariant, invariant)
 
 
-def _take_all(judge: Judge, files: Sources, limits: Limits) -> None:
+def _take_all(judge: Judge, files: Sources, jobs: int, limits: Limits) -> None:
     """Check all facts in the order of their versions."""
-    versioned, timed = Ordered[Sighting | Listing]("at", IN_MEMORY), Ordered[Outcome]("ended")
-    for facts in files.facts(judge.context):
-        versioned.add([fact for fact in facts if not isinstance(fact, Outcome)])
-        timed.add([fact for fact in facts if type(fact) is Outcome])
-    judge.begin(chain.from_iterable(timed))
-    for block in versioned:
+    facts = Sorted(Ordered("at", IN_MEMORY), Ordered("ended"), judge.context.renewals)
+    files.read(judge.context, facts, jobs, limits)
+    judge.begin(chain.from_iterable(facts.timed))
+    versioned = chain.from_iterable(facts.versioned)
+    while block := list(islice(versioned, STEP)):
         limits.check()
         judge.take(block)
 
 
 def _follow(judge: Judge, files: Sources) -> None:
     """Check a single watch, which may still go on, up to the first violation."""
-    for facts in files.facts(judge.context):
-        for fact in facts:
-            if isinstance(fact, Sighting):
-                judge.follow(fact)
-        if any(judge.findings.found.values()):
-            return
+    with closing(files.follow(judge.context)) as blocks:
+        for facts in blocks:
+            for fact in facts:
+                if isinstance(fact, Sighting):
+                    judge.follow(fact)
+            if any(judge.findings.found.values()):
+                return

@@ -1,56 +1,86 @@
-"""Decodes the lines of a file, which may have other text before or between them."""
+"""Reads the facts in the lines of a file, which may have other text before or between them."""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from io import BytesIO
-from typing import Any, Final
+from typing import Any, Protocol
 
 import msgspec
 
 from kubeproof.conformance.run.log_lines import views
 from kubeproof.conformance.run.ndjson import LineDecoder
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Malformed
+from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
 
 ERRORS = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 TRUNCATED = "Input data was truncated"
 """What msgspec says of a line that ends early."""
-CUT: Final = object()
-"""Stands for a line that is only a piece of an event, as after a crash, or where a log was cut by size."""
+
+
+class Reader(Protocol):
+    """Reads the lines of one kind of file.
+
+    Its class has their `type`, `decode` for one line, and possibly a test whether a line `is_skipped`.
+    """
+
+    def facts(self, place: int, line: Any, /) -> Sequence[Fact]: ...
 
 
 class Lines:
-    """`number` is that of the next line, `events` counts those that are not empty, and `cut` are those that are incomplete.
+    """`place` is that of the next line, and `events` counts those that are not empty.
 
-    Most lines are events as they are, so that only a line that cannot be decoded is looked at more closely.
+    `cut` has the places of those that are only a piece of an event, as after a crash, or where a log was cut by size. No result
+    depends on where blocks end. Most lines are events as they are, so only one that cannot be decoded is looked at more closely.
     """
 
-    def __init__(self, path: str, reader: Any) -> None:
-        self._decode: Callable[[bytes], Any] = reader.decode
-        self._is_skipped: Callable[[bytes], object] = getattr(reader, "is_skipped", b"".__eq__)
-        self._explained = LineDecoder[Any](path, reader.type)
-        self.number = 1
+    def __init__(self, reader: Reader, streams: Streams, place: int) -> None:
+        kind: Any = type(reader)
+        self.reader, self._streams = reader, streams
+        self._decode: Callable[[bytes], Any] = kind.decode
+        self._is_skipped: Callable[[bytes], object] = getattr(kind, "is_skipped", b"".__eq__)
+        self._explained = LineDecoder[Any]("", kind.type)
+        self.place = place
         self.events = 0
         self.cut: list[int] = []
 
-    def decoded(self, block: bytes) -> list[Any]:
-        """One value for each line; None for those without an event. Raises InvalidInput."""
+    def read(self, block: bytes) -> list[Fact]:
+        """Return the facts in the next lines. Raises Malformed."""
         lines = BytesIO(block).readlines()  # several times as fast as to split the block
-        try:
-            decode, is_skipped = self._decode, self._is_skipped
-            decoded = [None if line == b"\n" or is_skipped(line) else decode(line) for line in lines]
-        except ERRORS:
-            decoded = [self._cleaned(line, number) for number, line in enumerate(lines, self.number)]
-        self.number += len(lines)
+        decode, is_skipped, read = self._decode, self._is_skipped, self.reader.facts
+        found: list[Fact] = []
+        for place, line in enumerate(lines, self.place):
+            if line == b"\n" or is_skipped(line):
+                continue
+            try:
+                event = decode(line)
+            except ERRORS:
+                event = self._decode_within(line, place)
+            if event is not None:
+                try:
+                    found += read(place, event)
+                except ERRORS as error:
+                    raise Malformed(place, str(error)) from error
+        self.place += len(lines)
         self.events += len(lines) - lines.count(b"\n")
-        return decoded
+        return found
 
-    def _cleaned(self, line: bytes, number: int) -> Any:
-        """Decode the object in a line that has something else before it."""
+    def note_cut(self, place: int) -> None:
+        """A line is incomplete, and may have been of any stream."""
+        self.cut.append(place)
+        self._streams.interrupt()
+
+    def _decode_within(self, line: bytes, place: int) -> Any:
+        """Decode the object in a line that has something else before it. Return None if it has no whole one."""
         text = next((text for text, _ in views(line.removesuffix(b"\n"))), b"").strip()
         try:
             return self._decode(text) if text else None
         except ERRORS as error:
             if not line.endswith(b"\n") or not text.startswith(b"{") or str(error) == TRUNCATED:
-                self.cut.append(number)
-                return CUT
-            return self._explained.decode_line(text, number)
+                self.note_cut(place)
+                return None
+        try:
+            return self._explained.decode_line(text, place)
+        except InvalidInput as error:
+            raise Malformed(place, error.args[2]) from error

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from functools import cache
+from collections.abc import Callable, Mapping
+from functools import cache, cached_property
 from typing import NamedTuple
 
 from kubeproof.conformance.systems.kubernetes.logs.facts import NO_ACTOR
@@ -69,8 +70,15 @@ class Processes:
         self._seen: dict[str, dict[int, tuple[float, float]]] = defaultdict(dict)
         """By Lease and actor, the first and last time of a request."""
         self._electors: set[tuple[str, int]] = set()
-        self.roles = cache(self._roles)
-        self._candidates = cache(self._find_candidates)
+
+    # The caches are made at the first question, since a worker could not send them to its parent.
+    @cached_property
+    def roles(self) -> Callable[[int], tuple[Role, ...]]:
+        return cache(self._roles)
+
+    @cached_property
+    def _candidates(self) -> Callable[[str], set[int]]:
+        return cache(self._find_candidates)
 
     def number(self, actor: Actor) -> int:
         """The number by which requests refer to an actor."""
@@ -94,6 +102,18 @@ class Processes:
             self.holders[lease].setdefault(holder, set()).add(actor)
         if holder or is_elector:
             self._electors.add((lease, actor))
+
+    def merge(self, later: Processes, numbers: Mapping[int, int]) -> None:
+        """Add the notes about later lines. `numbers` has the number of each of their actors, by the one that it has there."""
+        self.without_bodies |= later.without_bodies
+        self._requesters |= {token: numbers[actor] for token, actor in later._requesters.items()}
+        for lease, seen in later._seen.items():
+            for actor, times in seen.items():
+                for time in times:
+                    self.note_lease(lease, numbers[actor], time, is_elector=(lease, actor) in later._electors)
+        for lease, holders in later.holders.items():
+            for holder, actors in holders.items():
+                self.holders[lease].setdefault(holder, set()).update(numbers[actor] for actor in actors)
 
     def identity(self, actor: int) -> str:
         """What stands for the holderIdentity of an actor where the logs do not have that."""

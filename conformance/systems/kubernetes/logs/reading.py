@@ -12,7 +12,7 @@ from msgspec import Raw
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
 from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
-from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Malformed, Outcome, Request, Scope, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Listing, Malformed, Outcome, Request, Scope, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import Document, Fields, decode_document, version_of
 from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
 from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
@@ -42,6 +42,19 @@ class Context(NamedTuple):
     renewals: Ordered[Outcome]
     """The accepted updates of Leases by electors."""
     audited: Audited
+
+
+class Sorted(NamedTuple):
+    """The facts of all logs: those with versions, the responses without one, and the renewals of the Context."""
+
+    versioned: Ordered[Sighting | Listing]
+    timed: Ordered[Outcome]
+    renewals: Ordered[Outcome]
+
+    def add(self, found: Sequence[Fact]) -> None:
+        """Add the facts that a reader has returned."""
+        self.versioned.add([fact for fact in found if not isinstance(fact, Outcome)])
+        self.timed.add([fact for fact in found if type(fact) is Outcome])
 
 
 def document_in(where: str, content: bytes, place: int) -> Document:

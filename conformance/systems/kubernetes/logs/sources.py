@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from itertools import chain
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple
 
 import msgspec
 from msgspec import Raw
@@ -21,26 +21,17 @@ from kubeproof.conformance.systems.kubernetes.logs.clients import ClientReader
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.etcd import EtcdReader
 from kubeproof.conformance.systems.kubernetes.logs.exports import Export, is_export
-from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Malformed
-from kubeproof.conformance.systems.kubernetes.logs.lines import CUT, ERRORS, Lines
-from kubeproof.conformance.systems.kubernetes.logs.reading import Context
+from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
+from kubeproof.conformance.systems.kubernetes.logs.lines import Lines
+from kubeproof.conformance.systems.kubernetes.logs.parallel import ParallelReader
+from kubeproof.conformance.systems.kubernetes.logs.reading import Context, Sorted
 from kubeproof.conformance.systems.kubernetes.logs.runs import RunReader, is_header
-from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
 from kubeproof.conformance.systems.kubernetes.logs.watches import ListReader, StreamReader, WatchReader, is_list, one_line_each
 
 LINES = 1 << 32
 """More than a file has."""
 RECOGNISED_LINES = 1000
 """After so many lines of other text, a file is taken for an ordinary log."""
-
-
-class Reader(Protocol):
-    """Reads the lines of one kind of file.
-
-    Its class has their `type`, `decode` for one line, and possibly a test whether a line `is_skipped`.
-    """
-
-    def facts(self, place: int, line: Any, /) -> Sequence[Fact]: ...
 
 
 KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
@@ -54,12 +45,16 @@ KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
 
 
 class Source(NamedTuple):
-    """A file whose lines a reader understands. If these are not its own, `lines` has where each of them is in the file."""
+    """A file whose lines a reader understands. If these are not its own, `lines` has where each of them is in the file.
+
+    It `is_verbatim` unless they are taken out of other text.
+    """
 
     path: str
     blocks: Iterator[bytes]
     reader: type[Any]
     lines: Sequence[int] | None = None
+    is_verbatim: bool = False
 
 
 def reader_of(line: bytes) -> type[Any] | None:
@@ -88,7 +83,7 @@ def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits
             # An API server may print its audit log among its own lines.
             if (passed < RECOGNISED_LINES or b"auditID" in block) and (found := _reader_in(block)):
                 blocks = chain((b"\n" * passed + block,), blocks)
-                return Source(path, found[1](blocks), found[0])
+                return Source(path, found[1](blocks), found[0], is_verbatim=found[1] is iter)
             _require_no_audit_event(path, passed + 1, block)
             components.read(path, passed + 1, block)
             passed += line_ends(block)
@@ -128,52 +123,48 @@ class Sources:
     def have_audit_log(self) -> bool:
         return any(each.reader is AuditReader for each in self._sources)
 
-    def facts(self, context: Context) -> Iterator[list[Fact]]:
-        """The facts of all files, in blocks."""
+    def follow(self, context: Context) -> Generator[list[Fact]]:
+        """Yield the facts of all files in blocks, as soon as they are read."""
         for number, source in enumerate(self._sources):
-            reader: Reader = source.reader(context)
-            lines = Lines(source.path, source.reader)
-            try:
-                for block in source.blocks:
-                    first, before = lines.number, lines.events
-                    events = self._decoded(lines, block, number)
-                    self.events += lines.events - before
-                    yield self._read(reader, number * LINES + first, events, context.streams)
-            except Incomplete:
-                lines.cut.append(lines.number)
-                lines.number += 1
-            if lines.cut:
-                self.remarks.append(f"{source.path}: {_left_out(lines)}")
+            with self._reading(number, context) as lines:
+                yield from map(lines.read, source.blocks)
+
+    def read(self, context: Context, facts: Sorted, jobs: int, limits: Limits) -> None:
+        """Add the facts of all files to `facts`. Long audit logs are read by `jobs` processes."""
+        for number, source in enumerate(self._sources):
+            with self._reading(number, context) as lines:
+                if source.reader is not AuditReader or jobs == 1:
+                    for block in source.blocks:
+                        facts.add(lines.read(block))
+                elif source.is_verbatim:
+                    ParallelReader(lines, context, facts, jobs, limits).read_file(source.path, source.blocks)
+                else:
+                    ParallelReader(lines, context, facts, jobs, limits).read_stream(source.blocks)
 
     def place(self, place: int) -> tuple[str, int]:
         """The file and the line of a place."""
         number, line = divmod(place, LINES)
-        path, _, _, lines = self._sources[number]
-        return path, line if lines is None else lines[line]
+        source = self._sources[number]
+        return source.path, line if source.lines is None else source.lines[line]
 
-    def _decoded(self, lines: Lines, block: bytes, number: int) -> list[Any]:
+    @contextmanager
+    def _reading(self, number: int, context: Context) -> Iterator[Lines]:
+        source = self._sources[number]
+        lines = Lines(source.reader(context), context.streams, number * LINES + 1)
         try:
-            return lines.decoded(block)
-        except InvalidInput as error:
-            raise Malformed(number * LINES + (error.line or 0), error.args[2]) from error
-
-    def _read(self, reader: Reader, first: int, events: list[Any], streams: Streams) -> list[Fact]:
-        found: list[Fact] = []
-        read = reader.facts
-        place = first
-        try:
-            for place, event in enumerate(events, first):
-                if event is CUT:
-                    streams.interrupt()
-                elif event is not None:
-                    found += read(place, event)
-        except ERRORS as error:
-            raise Malformed(place, str(error)) from error
-        return found
+            yield lines
+        except Incomplete:
+            lines.cut.append(lines.place)
+            lines.place += 1
+        finally:
+            self.events += lines.events
+        if lines.cut:
+            self.remarks.append(f"{source.path}: {_left_out(lines)}")
 
 
 def _left_out(lines: Lines) -> str:
-    if lines.cut == [lines.number - 1]:
+    if lines.cut == [lines.place - 1]:
         return "the last line is truncated and was skipped"
-    where = f"line {lines.cut[0]} is" if len(lines.cut) == 1 else f"{len(lines.cut)} lines from line {lines.cut[0]} on are"
+    first = lines.cut[0] % LINES
+    where = f"line {first} is" if len(lines.cut) == 1 else f"{len(lines.cut)} lines from line {first} on are"
     return f"{where} incomplete and skipped"

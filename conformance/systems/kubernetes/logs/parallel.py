@@ -1,0 +1,131 @@
+"""Reads an audit log with several processes, with the same result as one.
+
+A worker reads a piece as if it were a whole log, sorts its facts and writes them to a temporary file. The parent takes the
+pieces in their order, and gives lines, clocks and actors their numbers in the whole log. It reads a piece by itself if that has
+an error, or if the log begins again in it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from contextlib import closing
+from functools import partial
+from itertools import chain
+from math import inf
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.systems.kubernetes.logs import pieces
+from kubeproof.conformance.systems.kubernetes.logs.audit import AuditReader
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts import Malformed, Outcome
+from kubeproof.conformance.systems.kubernetes.logs.lines import Lines
+from kubeproof.conformance.systems.kubernetes.logs.order import Extent, Ordered, Spill
+from kubeproof.conformance.systems.kubernetes.logs.pieces import Piece
+from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
+from kubeproof.conformance.systems.kubernetes.logs.reading import Audited, Context, Sorted
+from kubeproof.conformance.systems.kubernetes.logs.servers import Journal
+from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
+from kubeproof.conformance.workers.processes import map_in_order
+
+FEW_PIECES = 2
+"""For so few, workers would save less time than a user notices."""
+
+
+class _Summary(NamedTuple):
+    """What a worker has found in a piece. Its places count from 0, and its facts are in a Spill."""
+
+    lines: int
+    events: int
+    cut: list[int]
+    journal: Journal
+    processes: Processes
+    audited: Audited
+    versioned: list[Extent]
+    timed: list[Extent]
+    renewals: list[Extent]
+
+
+class ParallelReader:
+    """Adds to `facts` and to the context what `lines`, which has an AuditReader, would find in a log."""
+
+    def __init__(self, lines: Lines, context: Context, facts: Sorted, jobs: int, limits: Limits) -> None:
+        assert isinstance(lines.reader, AuditReader)
+        self._lines = lines
+        self._servers = lines.reader.servers
+        self._context = context
+        self._facts = facts
+        self._jobs = jobs
+        self._limits = limits
+
+    def read_file(self, path: str, blocks: Iterator[bytes]) -> None:
+        """Read blocks that are the whole text of a file."""
+        start = next(blocks, b"")
+        with pieces.open_ranges(path, start) as ranges:
+            if len(ranges) > FEW_PIECES:
+                self._read_pieces(ranges)
+            else:
+                self.read_stream(chain((start,), blocks))
+
+    def read_stream(self, blocks: Iterator[bytes]) -> None:
+        """Read blocks whose size is not known in advance. Workers start only when there have been many."""
+        self._read_here(pieces.take_blocks(blocks, FEW_PIECES * pieces.PIECE_BYTES))
+        for first in blocks:
+            self._read_pieces(pieces.gather(chain((first,), blocks)))
+
+    def _read_pieces(self, tasks: Iterable[Piece]) -> None:
+        spill = Spill()
+        with closing(map_in_order(partial(_summarise, spill), tasks, self._jobs, self._limits.check)) as results:
+            for piece, summary in results:
+                if summary is not None and self._servers.keeps_clock(summary.journal.times):
+                    self._adopt(summary, spill)
+                else:
+                    self._read_here(pieces.read_piece(piece))
+
+    def _read_here(self, blocks: Iterable[bytes]) -> None:
+        for block in blocks:
+            self._limits.check()
+            self._facts.add(self._lines.read(block))
+
+    def _adopt(self, summary: _Summary, spill: Spill) -> None:
+        lines, audited = self._lines, self._context.audited
+        actors = self._servers.replay(summary.journal)
+        self._context.processes.merge(summary.processes, actors)
+        audited.with_bodies |= summary.audited.with_bodies
+        audited.without_bodies |= summary.audited.without_bodies
+        read = partial(_read_renumbered, spill, lines.place, self._servers.number, actors)
+        self._facts.versioned.adopt(summary.versioned, read)
+        self._facts.timed.adopt(summary.timed, read)
+        self._facts.renewals.adopt(summary.renewals, read)
+        for place in summary.cut:
+            lines.note_cut(lines.place + place)
+        lines.place += summary.lines
+        lines.events += summary.events
+
+
+def _summarise(spill: Spill, piece: Piece) -> _Summary | None:
+    """Read a piece in a worker. Return None if it has an error."""
+    facts = Sorted(Ordered("at", inf), Ordered("ended", inf), Ordered("ended", inf))
+    context = Context(Clocks(), Streams(lambda *_: None), Processes(), facts.renewals, Audited())
+    journal = Journal(context.clocks, context.processes)
+    lines = Lines(AuditReader(context, journal), context.streams, 0)
+    try:
+        for block in pieces.read_piece(piece):
+            facts.add(lines.read(block))
+    except Malformed:
+        return None
+    extents = [ordered.hand_over(spill) for ordered in facts]
+    return _Summary(lines.place, lines.events, lines.cut, journal, context.processes, context.audited, *extents)
+
+
+def _read_renumbered(spill: Spill, place: int, clock: int, actors: dict[int, int], extent: Extent) -> list[Any]:
+    """Read a batch of the piece that begins at a place."""
+    batch = spill.read(extent)
+    for fact in batch:
+        if type(fact) is not Outcome:
+            fact.place += place
+        if (request := fact.request) is not None:
+            request.place += place
+            request.clock = clock
+            request.actor = actors[request.actor]
+    return batch
