@@ -142,6 +142,10 @@ class Workers:
         versions = tuple(sorted(self._versions.items()))
         return WorkersState(self.view.export(), versions, tuple([each.export(now) for each in self._workers]))
 
+    def states(self, now: float) -> Iterator[tuple[Controller, WorkerState]]:
+        """Yield each controller with its part of the state, which omits the view."""
+        return ((each.controller, each.export(now)) for each in self._workers)
+
     def restore(self, state: WorkersState, now: float) -> None:
         """Go on with a state of the same controllers."""
         self.view.restore(state.view)

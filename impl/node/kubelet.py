@@ -13,6 +13,7 @@ from kubeproof.impl.client.process import Handle, Requests, answered
 from kubeproof.impl.client.requests import NODES, PODS, Object, delete, replace
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.client.view import Key, View, key_of
+from kubeproof.impl.client.workers import Workers
 from kubeproof.impl.node.admission import Rejection, rejection
 from kubeproof.impl.node.bugs import NO_BUGS, Bugs
 from kubeproof.impl.node.heartbeats import beat
@@ -142,6 +143,11 @@ class Kubelet:
             ControllerManager, (heartbeats(machine), pods_controller(machine, bugs)), handle, notify, self.user_agent
         )
         self._manager: ControllerManager | None = None
+
+    @property
+    def workers(self) -> Workers | None:
+        """Its controllers, once it has started."""
+        return self._manager.workers if self._manager else None
 
     def update(self, now: float) -> bool:
         """Take the events of all watches. Returns whether there is something to do."""

@@ -39,7 +39,7 @@ class SchedulerProcess:
         configuration: Configuration = DEFAULT,
         bugs: Bugs = AS_RELEASED,
     ) -> None:
-        self._scheduler, self._choose = Scheduler(configuration, bugs, self._record), choose
+        self.scheduler, self._choose = Scheduler(configuration, bugs, self._record), choose
         self._events, self._reports = EventRecorder("default-scheduler", "default-scheduler-kubeproof"), deque[Request]()
         self._handle, self._is_concurrent = handle, configuration.is_concurrent
         paths = {name: f"{group}/{name}" for group, names in WATCHED.items() for name in names} | {"pods": PODS}
@@ -53,11 +53,11 @@ class SchedulerProcess:
             events, is_new_beginning, _ = informer.take()
             has_changed |= is_new_beginning or bool(events)
             if is_new_beginning:
-                self._calls += self._scheduler.replace(resource, _remaining(events), now)
+                self._calls += self.scheduler.replace(resource, _remaining(events), now)
             else:
                 for event in events:
                     is_deleted = event.type == "DELETED"
-                    self._calls += self._scheduler.observe(resource, event.object, now, is_deleted=is_deleted)
+                    self._calls += self.scheduler.observe(resource, event.object, now, is_deleted=is_deleted)
         return has_changed
 
     def work(self, now: float) -> Requests:
@@ -65,7 +65,7 @@ class SchedulerProcess:
         if not all(each.has_begun for each in self._informers.values()):
             return
         self._reports += self._events.finish(now)
-        calls: list[Call] | None = self._scheduler.tick(now)
+        calls: list[Call] | None = self.scheduler.tick(now)
         while calls is not None:
             self._calls += calls
             while self._calls:
@@ -73,10 +73,10 @@ class SchedulerProcess:
                 response = yield named(request, self.user_agent)
                 if self._is_concurrent:
                     self.update(now)
-                self._calls += self._scheduler.receive(number, response, now)
+                self._calls += self.scheduler.receive(number, response, now)
             while self._reports:
                 yield named(self._reports.popleft(), self.user_agent)
-            calls = self._scheduler.schedule(now, self._choose)
+            calls = self.scheduler.schedule(now, self._choose)
 
     def sync(self, now: float) -> Iterator[None]:
         """Schedule pods until none is due, with an API server that answers at once. Yields after each request."""

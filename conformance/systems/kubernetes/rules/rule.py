@@ -14,6 +14,8 @@ WRITE = "write"
 CONVERGED, RESPONSE, FORBIDDEN = "converged", "response", "forbidden"
 """What rules are checked on, besides writes and changes in the CLOUD: the state in which nothing is due, the Outcome of each
 request of the user that is not forbidden, and that of a request that must not change anything."""
+RESYNC = "resync"
+"""The event of a script after which no process has work, and no watch is delayed."""
 CLOUD, MACHINES, CACHES, FLAGS, BODIES, SCRIPT = "cloud", "machines", "caches", "flags", "bodies", "script"
 """What a rule may need besides objects: the optional parts of a history, the bodies and headers of requests, or a script. That
 is so if it relies on the webhooks of its script, or on all earlier writes."""

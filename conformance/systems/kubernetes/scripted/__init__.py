@@ -6,5 +6,6 @@ executed again from its beginning for each choice of faults. The number of fault
 - script: what users do. scripts/ has those that ship.
 - walks: long sequences of actions that are drawn with a seed.
 - execution: runs a script with some faults, and notes where others could have happened.
+- resyncs: finds what a resync would change whenever all processes are idle.
 - model: the executions as a state space.
 """

@@ -18,8 +18,9 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
-from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, CONVERGED, FORBIDDEN, RESPONSE, WRITE, Outcome
+from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, CONVERGED, FORBIDDEN, RESPONSE, RESYNC, WRITE, Outcome
 from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET, SCHEDULER, starts
+from kubeproof.conformance.systems.kubernetes.scripted.resyncs import Resync
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
     Action,
     Change,
@@ -105,8 +106,12 @@ class _Cloud(Cloud):
     def __init__(self, call: Callable[[Read | CloudChange, Callable[[], Any]], Any]) -> None:
         super().__init__()
         self._call = call
+        self.resync: Resync | None = None
+        """The one that gets the calls in place of the execution."""
 
     def answer(self, call: Read | CloudChange, now: float) -> Any:
+        if self.resync:
+            return self.resync.call_cloud(call, now)
         return self._call(call, partial(super().answer, call, now))
 
 
@@ -127,6 +132,7 @@ class Execution(Processes):
         self._checker = Checker(() if setup is None else [*script.rules, *script.hazards])
         self._rivals: list[Send | None] = []
         """What comes before each further access of the request that is being interrupted."""
+        self._cloud = _Cloud(self._call_cloud)
         self.history = self._history(setup)
         self._api: Api = Api(self.history, script, setup._api if setup else None, self._before_access, self._written)
         super().__init__(self._api.handle, lambda: self.history.now, order=by_priority, rounds_max=PASSES_MAX)
@@ -145,7 +151,7 @@ class Execution(Processes):
             self.steps.append(Step("livelock", "the processes still work", self.history.objects, violated=frozenset([QUIESCENT])))
 
     def _history(self, setup: Execution | None) -> History:
-        cloud = _Cloud(self._call_cloud)
+        cloud = self._cloud
         if setup is None:
             return History(START, cloud, {node: Machine(node, number) for number, node in enumerate(self._script.kubelets, 1)})
         old, cloud.state = setup.history, setup.history.cloud.state
@@ -165,6 +171,7 @@ class Execution(Processes):
             self._act(self._actions.popleft())
             self._work()
             self._recover([each for each, (left, _) in self._faulty.items() if left >= len(self._actions)])
+            self._check_resync()
 
     def _act(self, action: Action) -> None:
         match action:
@@ -371,6 +378,19 @@ class Execution(Processes):
         return ""
 
     # ---- rules
+
+    def _check_resync(self) -> None:
+        """Check what a resync would change. That is a step only if it violates a rule."""
+        if self._faults or self._faulty or not self.steps or not any(RESYNC in rule.kinds for rule in self._checker.rules):
+            return
+        resync = self._cloud.resync = Resync(self._api, self.history, self._script)
+        overdue = [found for name, process in self._running.items() for found in resync.find_overdue(name, process)]
+        self._cloud.resync = None
+        findings = self._checker.check_event(RESYNC, overdue, self.history)
+        if any(map(is_violated, findings.values())):
+            self._note(RESYNC, "all processes are idle, and a resync is tried out", RESYNC, overdue)
+        else:
+            self.steps[-1] = self.steps[-1]._replace(kept=self.steps[-1].kept | {*findings})
 
     def _note(self, name: str, what: Write | str, kind: str = "", cause: object = None, process: str = "") -> None:
         """Add a step, and check the rules about its kind. What precedes a given fault was checked in an earlier execution."""

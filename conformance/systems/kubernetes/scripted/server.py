@@ -41,7 +41,7 @@ class Api(ReportingServer):
         self._history, self._webhooks = history, script.webhooks
         self._interrupt, self._note = interrupt, note
         self._unobserved: list[Event] = []
-        store = Server.alone(backend=Backend(committed=setup.store.backend.written() if setup else None))
+        store = _copy_store(setup)
         options = {"store": store, "bugs": NO_BUGS, "access": script.access, "bootstraps": False}
         super().__init__(lambda: timestamp(history.now), Random(store.store.revision - 1), self._add, **options)
 
@@ -52,6 +52,11 @@ class Api(ReportingServer):
             self.run_for(request, repair(self.context()))
             return Response(200, {})
         return super().handle(request, Webhooks.CALLED if self._webhooks else webhooks)
+
+    def copy(self, now: float, report: Callable[[Write], None]) -> ReportingServer:
+        """Return a server with the same objects and a clock that stands, whose writes are no part of the history."""
+        options = {"store": _copy_store(self), "bugs": NO_BUGS, "access": self._access, "bootstraps": False}
+        return ReportingServer(lambda: timestamp(now), Random(self.revision), report, **options)
 
     def before_access(self, request: Any) -> Any:
         """Return the results of webhooks, which an operation requests as it does the responses of the store."""
@@ -74,6 +79,10 @@ class Api(ReportingServer):
         write = write._replace(kind=write.kind.partition(".")[0], old=old, new=new, time=self._history.now)
         self._history.add(write)
         self._note(write)
+
+
+def _copy_store(api: Api | None) -> Server:
+    return Server.alone(backend=Backend(committed=api.store.backend.written() if api else None))
 
 
 def _without_managed_fields(value: Object | None) -> Object | None:

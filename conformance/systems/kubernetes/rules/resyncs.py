@@ -1,0 +1,91 @@
+"""The rule against lost wake-ups and dropped requeues, with the changes that the release itself leaves to a resync.
+
+The sources are the event handlers of Kubernetes 1.34, in the files below pkg/controller.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.objects import sentences
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, condition, controller, is_deleted
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.states import key_of
+from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
+from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC, SCRIPT, Finding, Violation, on
+
+
+class Overdue(NamedTuple):
+    """The first change that a pass would make, now or after some seconds, although no event or timer will start that pass."""
+
+    actor: str
+    change: Write | str
+    """A write, or the words for another effect, such as a call to the cloud."""
+    after_s: float = 0
+
+
+def _changes_status(write: Write, *fields: str) -> bool:
+    return any(at(write.old, "status", field) != at(write.new, "status", field) for field in fields)
+
+
+def _find_latest(history: History, *kinds: str) -> Write | None:
+    return next((write for write in reversed(history.writes) if write.kind in kinds), None)
+
+
+def _recounts_replicas(write: Write, history: History) -> bool:
+    """Only pods and budgets wake a budget, not the workloads whose replicas it counts (disruption/disruption.go)."""
+    latest = _find_latest(history, "pods", *WORKLOADS.values())
+    reasons = [condition(budget, "DisruptionAllowed").get("reason") for budget in (write.old, write.new)]
+    is_recount = _changes_status(write, "expectedPods") or reasons.count("SyncFailed") == 1
+    return is_recount and latest is not None and latest.kind != "pods"
+
+
+def _recounts_nodes(write: Write, _history: History) -> bool:
+    """A node wakes a DaemonSet only if a pod must come or go, and never by its deletion (daemon/daemon_controller.go)."""
+    is_observed = not _changes_status(write, "observedGeneration")
+    return write.kind == "daemonsets" and is_observed and _changes_status(write, "desiredNumberScheduled")
+
+
+def _repairs_unwatched(write: Write, history: History) -> bool:
+    """No claim or revision wakes a StatefulSet, so it stays a pod short after a stale claim (statefulset/stateful_set.go)."""
+    if write.kind == "controllerrevisions":
+        latest = _find_latest(history, write.kind)
+    elif write.kind == "persistentvolumeclaims":
+        of_claims = [earlier for earlier in history.writes if earlier.kind == write.kind]
+        latest = next((earlier for earlier in reversed(of_claims) if key_of(earlier.value) == key_of(write.value)), None)
+    else:
+        return False
+    return latest is not None and latest.actor != "statefulset-controller"
+
+
+def _releases_garbage(write: Write, history: History) -> bool:
+    """After a restart, the pod of a deleted Job keeps its finalizer until it is deleted, too (job/job_controller.go, addPod)."""
+    owner = controller(write.old)
+    return write.kind == "pods" and bool(owner) and not is_deleted(write.old) and not history.objects.with_uid("jobs", owner)
+
+
+RELEASED_GAPS: Mapping[str, Callable[[Write, History], bool]] = {
+    "daemon-set-controller": _recounts_nodes,
+    "disruption-controller": _recounts_replicas,
+    "job-controller": _releases_garbage,
+    "statefulset-controller": _repairs_unwatched,
+}
+"""Recognizes the writes for which a released controller has no event handler."""
+
+
+@on(RESYNC, needs=SCRIPT, source="concepts/architecture/controller/#controller-pattern")
+def resync_changes_nothing(overdue: Sequence[Overdue], history: History) -> Finding:
+    """When all events are handled, reconciling an object again changes nothing, now or before its next timer, and no pending
+    pod can be scheduled. A periodic pass or a backoff only needs its timer. As released, a budget may miss a change of its
+    workload, the status of a DaemonSet one of its nodes, a StatefulSet one of its claims or revisions, and a restarted Job
+    controller a deleted Job. Otherwise a wake-up is lost or a requeue is dropped, and the change waits for an unrelated event."""
+    for actor, change, after_s in overdue:
+        if isinstance(change, str):
+            sentence = f"{actor} {change}"
+        elif actor in RELEASED_GAPS and RELEASED_GAPS[actor](change, history):
+            continue
+        else:
+            sentence = sentences.sentence(actor, [sentences.of_change(change.old, change.new)])
+        return Violation("no change", f"one {after_s:g} s later: {sentence}" if after_s else f"one: {sentence}")
+    return True

@@ -1,0 +1,217 @@
+"""Finds what a resync would change, without an effect on the execution.
+
+A key is reconciled with its controller's cache and memory. Writes go to a copy of the store. The keys are derived from the
+objects here, not by the controller's watches, since these are what is checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Generator, Hashable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from functools import partial
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, node_of, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import SCHEDULER, Write
+from kubeproof.conformance.systems.kubernetes.rules.resyncs import Overdue
+from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC
+from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET
+from kubeproof.conformance.systems.kubernetes.scripted.script import Script
+from kubeproof.conformance.systems.kubernetes.scripted.server import Api
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.client.controller import Controller, Failed, Next
+from kubeproof.impl.client.manager import ControllerManager
+from kubeproof.impl.client.process import Handle, Running, named
+from kubeproof.impl.client.requests import PODS
+from kubeproof.impl.client.view import View, key_of
+from kubeproof.impl.cloud import cloud
+from kubeproof.impl.cloud.calls import Change as CloudChange
+from kubeproof.impl.cloud.calls import Read
+from kubeproof.impl.cloud.volumes import ATTACHMENTS
+from kubeproof.impl.controllers.garbage_collector import Item as Collected
+from kubeproof.impl.controllers.tokens import Token
+from kubeproof.impl.controllers.volume_binder import Item as Bound
+from kubeproof.impl.node import Kubelet, Machine
+from kubeproof.impl.scheduler import SchedulerProcess
+from kubeproof.impl.scheduler.queue import QueueState
+from kubeproof.impl.scheduler.scheduler import Scheduler
+
+HORIZON_S = 3600
+"""A key without a timer must have nothing to do for so long. All deadlines in scripts are shorter."""
+SLACK_S = 1.5
+"""A timer may come so much after the change that it is for: controllers batch events, and round deadlines up, by a second."""
+PASSES = 3
+"""A pass that only sets a timer is followed by the next, up to this number."""
+POLLING = (
+    "horizontal-pod-autoscaler",  # --horizontal-pod-autoscaler-sync-period: metrics have no watch
+    "persistent-volume-binder",  # --pvclaimbinder-sync-period: a new volume or class does not wake a pending claim
+    "pods",  # the kubelet polls its containers (pkg/kubelet/pleg)
+    "service-controller",  # it retries with a backoff of its own (k8s.io/cloud-provider, controllers/service)
+)
+"""The controllers that leave known work to a key's timer, as do all periodic passes. They only must have that timer."""
+
+
+def _objects(controller: Controller, view: View) -> Iterable[Hashable]:
+    return map(key_of, view.all(controller.watches[0].resource))
+
+
+def _objects_and_pods(controller: Controller, view: View) -> Iterable[Hashable]:
+    return [*_objects(controller, view), *[("pod", key_of(pod)) for pod in view.all(PODS)]]
+
+
+def _dependents_and_owners(controller: Controller, view: View) -> Iterable[Hashable]:
+    resources = [watched.resource for watched in (*controller.watches, *controller.custom(view))]
+    return [Collected(resource, key_of(value)) for resource in resources for value in view.all(resource)]
+
+
+def _volumes_and_claims(controller: Controller, view: View) -> Iterable[Hashable]:
+    resources = [watched.resource for watched in controller.watches if watched.resource.plural.startswith("persistent")]
+    return [Bound(resource, key_of(value)) for resource in resources for value in view.all(resource)]
+
+
+def _tokens(controller: Controller, view: View) -> Iterable[Hashable]:
+    for secret in view.all(controller.watches[0].resource):
+        if secret.get("type") == "kubernetes.io/service-account-token":
+            yield Token(key_of(secret), at(secret, "metadata", "annotations", "kubernetes.io/service-account.name"))
+
+
+def _used_nodes(_controller: Controller, view: View) -> Iterable[Hashable]:
+    return sorted({node_of(value) for value in (*view.all(PODS), *view.all(ATTACHMENTS))} - {""})
+
+
+KEYS: Mapping[str, Callable[[Controller, View], Iterable[Hashable]]] = {
+    "attachdetach-controller": _used_nodes,
+    "disruption-controller": _objects_and_pods,
+    "generic-garbage-collector": _dependents_and_owners,
+    "job-controller": _objects_and_pods,
+    "node-ipam-controller": lambda *_: ["ranges"],
+    "persistent-volume-binder": _volumes_and_claims,
+    "tokens-controller": _tokens,
+}
+"""The keys of the controllers that have others than their periodic pass, or the objects of their first watch."""
+
+
+def _find_keys(controller: Controller, view: View, machine: Machine | None) -> Iterable[Hashable]:
+    if machine and controller.name == "pods":
+        return sorted({*machine.pods, *map(uid, view.all(PODS))})
+    return controller.starts or KEYS.get(controller.flag_name or controller.name, _objects)(controller, view)
+
+
+class _Task(NamedTuple):
+    """A key with its memory, and the machine if it is a kubelet's."""
+
+    actor: str
+    reconcile: Callable[[Hashable, Hashable, float], Generator[Any, Any, Next | None]]
+    memory: Hashable
+    key: Hashable
+    machine: Machine | None
+
+
+class Resync:
+    """The resync of a cluster in which no process has work."""
+
+    def __init__(self, api: Api, history: History, script: Script) -> None:
+        self._api, self._history, self._script = api, history, script
+        self._changes: list[Write | str] = []
+        """The effects of the present key."""
+        self._copy: Handle | None = None
+        """The API server that serves the present key, from its first write on."""
+        self._cloud = history.cloud.state
+        """The cloud as the present key has left it."""
+
+    def find_overdue(self, name: str, process: Running) -> Iterator[Overdue]:
+        """Yield the changes that a process would make."""
+        if isinstance(process, SchedulerProcess):
+            yield from self._schedule_again(process.scheduler)
+            return
+        assert isinstance(process, ControllerManager | Kubelet)
+        machine = self._history.machines.get(name.removeprefix(KUBELET))
+        if process.workers is None or (machine and machine.is_cut_off):
+            return
+        view = process.workers.view
+        for controller, state in process.workers.states(self._history.now):
+            timers, memories = dict(state.queue.waiting), dict(state.memory)
+            failed = dict(state.queue.failures)
+            polls = bool(controller.starts) or controller.name in POLLING
+            for key in _find_keys(controller, view, machine):
+                timer_s = timers.get(key)
+                if timer_s is not None and (timer_s <= SLACK_S or key in failed or polls):
+                    continue
+                reconcile = partial(controller.reconcile, view)
+                actor = name if machine else controller.name
+                yield from self._reconcile_again(_Task(actor, reconcile, memories.get(key), key, machine), timer_s)
+
+    def call_cloud(self, call: Read | CloudChange, now: float) -> Any:
+        """Return the response of a copy of the cloud."""
+        before = cloud.advanced(self._cloud, now)
+        self._cloud, response = cloud.answer(before, call, now)
+        if (self._cloud.resources, self._cloud.begun) != (before.resources, before.begun):
+            self._changes.append(f"calls {call}")
+        return response
+
+    def _reconcile_again(self, task: _Task, timer_s: float | None) -> list[Overdue]:
+        """Reconcile a key at the last moment before its timer. If that has an effect, that of a pass right now comes first."""
+        later = self._try(task, HORIZON_S, PASSES) if timer_s is None else self._try(task, timer_s - SLACK_S, 1)
+        return self._try(task, 0, 1) + later if later else []
+
+    def _try(self, task: _Task, after_s: float, passes: int) -> list[Overdue]:
+        """Return the first change of some passes, if there is one, and undo all. The first pass starts after some seconds."""
+        self._changes, self._copy = [], None
+        self._cloud = self._history.cloud.state
+        memory = task.memory
+        with self._restoring(task.machine):
+            for _ in range(passes):
+                now = self._history.now + after_s
+                result = self._run(task.reconcile(memory, task.key, now), now)
+                if self._changes or result.after_s is None:
+                    break
+                memory = result.memory
+                after_s += result.after_s
+        return [Overdue(task.actor, change, after_s) for change in self._changes[:1]]
+
+    @contextmanager
+    def _restoring(self, machine: Machine | None) -> Iterator[None]:
+        """Undo what a kubelet does to its machine. Its status shows all of that, except for pods that are deleted."""
+        if machine is None:
+            yield
+            return
+        before = dict(vars(machine))
+        machine.pods, machine.admitted = dict(machine.pods), dict(machine.admitted)
+        yield
+        self._changes += [f"cleans up Pod {pod.name}" for pod in before["pods"].values() if pod.uid not in machine.pods]
+        vars(machine).update(before)
+
+    def _run(self, step: Generator[Any, Any, Next | None], now: float) -> Next:
+        response = None
+        try:
+            while True:
+                request = step.send(response)
+                response = self._send(request, now) if isinstance(request, Request) else None
+        except StopIteration as end:
+            return end.value or Next()
+        except Failed:
+            return Next()
+
+    def _send(self, request: Request, now: float) -> Response:
+        if self._copy is None and request.method != "GET":
+            self._copy = self._api.copy(now, self._changes.append).handle
+        return (self._copy or self._api.handle)(named(request, RESYNC))
+
+    def _schedule_again(self, scheduler: Scheduler) -> Iterator[Overdue]:
+        """Let a copy of the scheduler observe all pending pods as new ones, except those that back off after an error."""
+        now, configuration = self._history.now, self._script.scheduler
+        if configuration is None or all(map(node_of, self._history.objects.all("pods"))):
+            return
+        state = scheduler.export(now)
+        backing_off = [queued.pod for queued in state.queue.failed if -queued.since <= configuration.max_backoff_s + SLACK_S]
+        pending = [pod for pod in state.pods if not pod.node_name and pod not in backing_off]
+        others = tuple([pod for pod in state.pods if pod not in pending])
+        copy = Scheduler.restore(state._replace(pods=others, queue=QueueState()), now, configuration)
+        for pod in pending:
+            copy.observe("pods", pod.object, now)
+        reports = [f"{PODS.path(*pod.key)}/status" for pod in pending]
+        for _ in pending:
+            for _, request in copy.schedule(now, min) or ():
+                if request.path not in reports:
+                    yield Overdue(SCHEDULER, f"sends {request.method} {request.path}")

@@ -1,0 +1,91 @@
+"""A resync that is tried out finds lost wake-ups and dropped requeues, and allows only the gaps of the release."""
+
+from __future__ import annotations
+
+import pytest
+
+from kubeproof.conformance.systems.kubernetes.rules import resyncs
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Execution
+from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
+from kubeproof.impl.client.controller import no_keys
+from kubeproof.impl.client.requests import NODES, PODS
+from kubeproof.impl.scheduler.queue import SchedulingQueue
+
+RULE = resyncs.resync_changes_nothing
+
+
+def run(script):
+    return Execution(script, Execution(script)).steps
+
+
+def find(script):
+    """Return what the rule alone says about a script, or ""."""
+    return run(script._replace(rules=[RULE], hazards=()))[-1].violation
+
+
+def without_events(name, resource):
+    script = SCRIPTS[name]()
+    first, *others = script.controllers
+    watches = [watched._replace(keys=no_keys) if watched.resource == resource else watched for watched in first.watches]
+    return script._replace(controllers=[first._replace(watches=watches), *others])
+
+
+def with_timers(name, change):
+    script = SCRIPTS[name]()
+    *others, last = script.controllers
+
+    def reconcile(*arguments):
+        result = yield from last.reconcile(*arguments)
+        return result._replace(after_s=change(result.after_s)) if result and result.after_s else result
+
+    return script._replace(controllers=[*others, last._replace(reconcile=reconcile)])
+
+
+def test_a_lost_wake_up_names_the_controller_and_its_write():
+    assert find(without_events("budget", PODS)) == (
+        "expected no change, got one: disruption-controller updates the status of PodDisruptionBudget web "
+        "(currentHealthy: 4 -> 3, disruptionsAllowed: 2 -> 1)"
+    )
+
+
+@pytest.mark.parametrize("change", [lambda _: None, lambda seconds: seconds + 10], ids=["dropped", "late"])
+def test_a_wrong_requeue_is_found_before_its_deadline(change):
+    found = find(with_timers("failing-job", change))
+    assert "s later: ttl-after-finished-controller deletes Job web" in found
+
+
+def test_a_lost_wake_up_that_only_sets_a_timer_is_found():
+    assert "node-controller" in find(without_events("taints", NODES))
+
+
+def test_a_pod_that_the_scheduler_does_not_retry_is_found(monkeypatch):
+    monkeypatch.setattr(SchedulingQueue, "retry_after", lambda *_: None)
+    assert "kube-scheduler sends POST /api/v1/namespaces/default/pods/" in find(SCRIPTS["resources"]())
+
+
+@pytest.mark.parametrize("name", ["failing-job", "balancers", "kubelet", "resources"])
+def test_a_resync_that_holds_leaves_the_execution_as_it_is(name):
+    script = SCRIPTS[name]()
+    checked, unchecked = run(script), run(script._replace(rules=()))
+    assert [(step.what, step.time) for step in checked] == [(step.what, step.time) for step in unchecked]
+    assert RULE.id in checked[-1].kept
+
+
+@pytest.mark.parametrize(
+    ("name", "actor"),
+    [
+        ("budget-of-deployment", "disruption-controller"),
+        ("daemon-set", "daemon-set-controller"),
+        ("stale-claim", "statefulset-controller"),
+        ("revision-collision", "statefulset-controller"),
+    ],
+)
+def test_a_gap_of_the_release_occurs_and_is_allowed(name, actor, monkeypatch):
+    assert find(SCRIPTS[name]()) == ""
+    monkeypatch.delitem(resyncs.RELEASED_GAPS, actor)
+    assert actor in find(SCRIPTS[name]())
+
+
+def test_the_fix_of_stale_claims_needs_no_gap(monkeypatch):
+    monkeypatch.delitem(resyncs.RELEASED_GAPS, "statefulset-controller")
+    assert find(SCRIPTS["stale-claim"]().fixed) == ""
