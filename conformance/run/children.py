@@ -53,11 +53,14 @@ class Watchdog:
 
 
 @contextmanager
-def start_command(arguments: Sequence[str], **options: Any) -> Iterator[subprocess.Popen[bytes]]:
+def start_command(
+    arguments: Sequence[str], *, leaves_children: bool = False, **options: Any
+) -> Iterator[subprocess.Popen[bytes]]:
     """Start a command that outlives neither the block nor this process. It takes the options of Popen. Raises OSError.
 
     It gets a process group, so that its own children end, too. In the foreground of a terminal it stays in ours: only that
-    group may ask for a passphrase there, and the terminal sends Ctrl-C and its hangup to all of it.
+    group may ask for a passphrase there, and the terminal sends Ctrl-C and its hangup to all of it. With
+    `leaves_children`, a command that has exited by itself keeps what it has started in the background.
     """
     has_group = not is_in_foreground()
     with subprocess.Popen(arguments, process_group=0 if has_group else None, **options) as process:
@@ -65,7 +68,7 @@ def start_command(arguments: Sequence[str], **options: Any) -> Iterator[subproce
         try:
             yield process
         finally:
-            if has_group:
+            if has_group and not (leaves_children and process.returncode is not None):
                 watchdog.send_signal(signal.SIGKILL)
             process.kill()
             watchdog.close()

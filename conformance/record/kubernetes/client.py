@@ -124,7 +124,7 @@ class Client:
 
 
 def _pools(settings: Settings) -> PoolManager:
-    """Nothing is sent twice, no redirect is followed, and the only proxy is that of the kubeconfig."""
+    """Nothing is sent twice, and no redirect is followed."""
     options: dict[str, Any] = {"timeout": TIMEOUT, "retries": False}
     if settings.tls is not None:
         options |= {"ssl_context": settings.tls, "cert_reqs": settings.tls.verify_mode, "server_hostname": settings.server_name}
@@ -133,10 +133,11 @@ def _pools(settings: Settings) -> PoolManager:
     if not settings.proxy:
         return PoolManager(**options)
     proxy = urlsplit(settings.proxy)
-    if proxy.scheme == "socks5":  # with "h" the proxy resolves the name, as it does for kubectl
+    if proxy.scheme.startswith("socks5"):  # with "h" the proxy resolves the name, as it does for kubectl
         return SOCKSProxyManager(proxy._replace(scheme="socks5h").geturl(), **options)
     user = unquote(f"{proxy.username}:{proxy.password or ''}") if proxy.username else None
-    return ProxyManager(settings.proxy, proxy_headers=urllib3.make_headers(proxy_basic_auth=user), **options)
+    headers = urllib3.make_headers(proxy_basic_auth=user)
+    return ProxyManager(settings.proxy, proxy_headers=headers, proxy_ssl_context=settings.proxy_tls, **options)
 
 
 def _reason(problem: BaseException) -> str:

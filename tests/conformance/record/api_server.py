@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import ssl
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -84,8 +85,11 @@ class ApiServer(ThreadingHTTPServer):
 
 
 @contextmanager
-def api_server(*script: Step) -> Iterator[ApiServer]:
+def api_server(*script: Step, tls: ssl.SSLContext | None = None) -> Iterator[ApiServer]:
     with ApiServer(script) as server:
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+            server.url = server.url.replace("http", "https")
         Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         try:
             yield server

@@ -1,0 +1,157 @@
+"""The clusters and users of kubeconfigs (client-go, tools/clientcmd/api/v1/types.go), and the merging of their files."""
+
+from __future__ import annotations
+
+import os
+from base64 import b64decode
+from dataclasses import dataclass, field
+from typing import Any, Literal, TypeVar
+
+import msgspec
+import yaml
+from msgspec import Struct
+
+from kubeproof.conformance.run.files import read_small
+
+BYTES_MAX = 4 << 20
+PATHS = ("certificate-authority", "client-certificate", "client-key", "tokenFile")
+
+Entry = TypeVar("Entry", bound=Struct)
+
+
+class Extension(Struct):
+    """Data for other programs than kubectl."""
+
+    name: str = ""
+    extension: Any = None
+
+
+class Cluster(Struct, rename="kebab"):
+    """The address of a server, and how it is recognised."""
+
+    server: str = ""
+    tls_server_name: str = ""
+    insecure_skip_tls_verify: bool = False
+    certificate_authority: str = ""
+    certificate_authority_data: str = ""
+    proxy_url: str = ""
+    disable_compression: bool = False
+    extensions: tuple[Extension, ...] = ()
+
+    def read_authority(self) -> bytes:
+        """Return the certificates that are trusted instead of the system's, if there are any."""
+        return read_pem(self.certificate_authority_data, self.certificate_authority)
+
+
+class Variable(Struct):
+    """An environment variable."""
+
+    name: str
+    value: str | None = None
+
+
+class Exec(Struct, rename="camel"):
+    """A program that prints credentials."""
+
+    command: str
+    api_version: str
+    args: tuple[str, ...] = ()
+    env: tuple[Variable, ...] = ()
+    install_hint: str = ""
+    provide_cluster_info: bool = False
+    interactive_mode: Literal["Never", "IfAvailable", "Always"] = "IfAvailable"
+
+
+class AuthProvider(Struct):
+    """The predecessor of exec plugins."""
+
+    name: str = ""
+    config: dict[str, Any] = {}
+
+
+class User(Struct, rename="kebab"):
+    """Credentials, and whom they impersonate."""
+
+    token: str = ""
+    token_file: str = msgspec.field(default="", name="tokenFile")
+    username: str = ""
+    password: str = ""
+    client_certificate: str = ""
+    client_certificate_data: str = ""
+    client_key: str = ""
+    client_key_data: str = ""
+    exec: Exec | None = None
+    auth_provider: AuthProvider | None = None
+    as_user: str = msgspec.field(default="", name="as")
+    as_uid: str = ""
+    as_groups: tuple[str, ...] = ()
+    as_user_extra: dict[str, tuple[str, ...]] = {}
+
+
+def read_pem(data: str, path: str) -> bytes:
+    """Return the content of a field such as client-key-data, or else of the file in client-key."""
+    if data:
+        return b64decode(data)
+    if not path:
+        return b""
+    if content := read_small(path, BYTES_MAX):
+        return content
+    raise ValueError(f"{path} is empty")
+
+
+class _Loader(yaml.SafeLoader):
+    """Dates are text, as for kubectl."""
+
+
+_Loader.add_constructor("tag:yaml.org,2002:timestamp", lambda _, node: node.value)
+
+
+@dataclass
+class Kubeconfig:
+    """The entries of several files. Each is checked only when it is used, so that a stale one does no harm."""
+
+    current_context: str = ""
+    _entries: dict[tuple[str, str], tuple[Any, str]] = field(default_factory=dict)
+    """For a sort such as "user" and a name: the fields, and the folder of their file."""
+
+    @property
+    def contexts(self) -> list[str]:
+        """The names of the contexts."""
+        return [name for sort, name in self._entries if sort == "context"]
+
+    def merge(self, path: str) -> None:
+        """Add what a file has and no earlier one had."""
+        document = yaml.load(read_small(path, BYTES_MAX), _Loader) or {}
+        folder = os.path.dirname(os.path.abspath(path))
+        self.current_context = self.current_context or str(document.get("current-context") or "")
+        for sort in ("context", "cluster", "user"):
+            for entry in document.get(f"{sort}s") or ():
+                self._entries.setdefault((sort, str(entry["name"])), (entry.get(sort) or {}, folder))
+
+    def resolve(self, context_name: str) -> tuple[Cluster, User]:
+        """Return the cluster and the user of a context."""
+        context, _ = self._entries["context", context_name]
+        cluster = self._decode(Cluster, "cluster", str(context["cluster"]))
+        return cluster, self._decode(User, "user", str(context["user"])) if context.get("user") else User()
+
+    def _decode(self, struct: type[Entry], sort: str, name: str) -> Entry:
+        """Paths in an entry are relative to its own file."""
+        if (sort, name) not in self._entries:
+            raise ValueError(f"there is no {sort} {name}")
+        given, folder = self._entries[sort, name]
+        fields = _drop_empty(given)
+        for key in fields.keys() & PATHS:
+            fields[key] = os.path.join(folder, str(fields[key]))
+        if isinstance(fields.get("exec"), dict):
+            plugin = fields["exec"] = _drop_empty(fields["exec"])
+            if os.sep in str(plugin.get("command")):
+                plugin["command"] = os.path.normpath(os.path.join(folder, plugin["command"]))
+        try:
+            return msgspec.convert(fields, struct)
+        except msgspec.ValidationError as error:
+            raise ValueError(f"{sort} {name}: {error}") from None
+
+
+def _drop_empty(fields: dict[str, Any]) -> dict[str, Any]:
+    """kubectl writes `env: null`, and Go does not tell an empty field from an absent one."""
+    return {key: value for key, value in fields.items() if value}

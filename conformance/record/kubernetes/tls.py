@@ -1,0 +1,55 @@
+"""Makes contexts for TLS from certificates and keys that are in memory."""
+
+from __future__ import annotations
+
+import os
+import ssl
+import tempfile
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager, suppress
+from typing import IO
+
+from kubeproof.conformance.record.kubernetes.credentials import Credentials
+from kubeproof.conformance.record.kubernetes.entries import Cluster
+
+
+class _SharedContext(ssl.SSLContext):
+    """The threads of all streams connect with it at once."""
+
+    def set_alpn_protocols(self, _protocols: Iterable[str]) -> None:
+        """Do nothing. urllib3 calls this for each connection, and OpenSSL would free a list that another thread is reading."""
+
+
+def create_context(cluster: Cluster, credentials: Credentials) -> ssl.SSLContext:
+    """Trust the cluster's authority or else the system's, and show the client certificate if there is one. Raises SSLError."""
+    # Since 3.13 the default context demands key identifiers, which older EKS lacks (kubernetes-client/python#2394).
+    context = _SharedContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # Go also trusts an intermediate authority by itself
+    if cluster.insecure_skip_tls_verify:
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+    if authority := cluster.read_authority():
+        with _expose(authority) as path:
+            context.load_verify_locations(path)
+    else:
+        context.load_default_certs()
+    if credentials.certificate:
+        with _expose(credentials.certificate) as certificate_path, _expose(credentials.key) as key_path:
+            context.load_cert_chain(certificate_path, key_path, password="")
+    return context
+
+
+@contextmanager
+def _expose(content: bytes) -> Iterator[str]:
+    """Yield a path for ssl, which reads keys only from files. The file is in no folder, so not even SIGKILL leaves it behind."""
+    with _open_nameless() as file:
+        file.write(content)
+        file.seek(0)
+        yield f"/dev/fd/{file.fileno()}"
+
+
+def _open_nameless() -> IO[bytes]:
+    if hasattr(os, "memfd_create"):  # It needs no writable folder, which a pod may lack.
+        with suppress(OSError):
+            return open(os.memfd_create("pem"), "w+b")
+    return tempfile.TemporaryFile()
