@@ -28,7 +28,7 @@ endif
 	$(RUN) pip --disable-pip-version-check install -q --no-deps --no-build-isolation -e .
 	echo '$(CURDIR)' > $@
 
-verify: setup  ## the main job: check everything that ships
+verify: setup  ## the main job: all proofs, the shipped traces, the quick scenarios, and simulations
 	$(RUN) kubeproof verify --shipped
 
 adapters: setup  ## install third-party implementations; one that cannot be installed is left out

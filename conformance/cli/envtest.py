@@ -17,9 +17,10 @@ def envtest(folder: Path | None) -> int:
     """Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on the reference.
 
     The folder has `kube-apiserver`, `etcd`, and a `kubectl` that runs yours. It is FOLDER, or one in your cache. Each suite gets
-    a new API server, which needs the extra `server`. Variables, each with a list, change it:
+    a new API server, which needs the extra `server`.
 
     \b
+    Variables, each with a list, change it:
       KUBEPROOF_ENVTEST_CONTROLLERS       what else runs: all, or garbage-collector, namespace, scheduler, nodes, ...
       KUBEPROOF_ENVTEST_IGNORE            unsupported flags, feature gates, plugins and versions that are no error
       KUBEPROOF_ENVTEST_WEBHOOK_NETWORKS  where webhooks may be besides loopback

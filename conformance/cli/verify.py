@@ -1,4 +1,4 @@
-"""`kubeproof verify`: check everything that ships, or everything in a repository of one's own."""
+"""`kubeproof verify`: check what a repository's configuration names, or what ships."""
 
 from __future__ import annotations
 
@@ -50,12 +50,12 @@ def verify(
     cluster: Cluster | None,
     report: Report,
 ) -> int:
-    """Check everything.
+    """Check a repository, or what ships with kubeproof.
 
     In a folder with a kubeproof.toml, or whose pyproject.toml has a table [tool.kubeproof], this is what that names: manifests,
     operators, traces, and custom scenarios, models, specifications and nodes (`kubeproof init` creates it). Elsewhere it is what
-    ships with kubeproof: recorded runs, proofs, interaction files, explored scenarios and simulated seeds. The time limit is for
-    all.
+    ships with kubeproof: recorded runs, proofs, interaction files, the quick scenarios and simulated seeds. The time limit is
+    for all.
 
     \b
     Examples:

@@ -1,4 +1,4 @@
-"""`kubeproof verify`: checks everything that ships. Each part is a result, which holds if its outcome is the expected one."""
+"""`kubeproof verify`: checks what ships. Each part is a result, which holds if its outcome is the expected one."""
 
 from __future__ import annotations
 
@@ -179,7 +179,7 @@ def proven_specifications(limits: Callable[[], Limits], executor: Executor | Non
 
 
 def explored_scenarios(limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
-    """Explore every scenario that ships. A result holds if the outcome and the number of states are the expected ones."""
+    """Explore every quick scenario. A result holds if the outcome and the number of states are the expected ones."""
     if not shipped():
         yield Result("scenarios", "exploration", Verdict.INVALID, message="no exploration scenarios were found")
     unfinished = UnfinishedResults("verify")
