@@ -69,7 +69,7 @@ def check_file(
 
     def recognised() -> tuple[str, Open]:
         if Path(path).is_dir():
-            folder = _recognise_folder(path, format_)
+            folder = _recognise_folder(path, format_, limits)
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
             keywords = _keywords(path, folder, invariants, cache_lag_s, scheduler_profiles, jobs)
@@ -300,10 +300,10 @@ def _judge(recording: Opened, limits: Limits, found: list[Rejected] | None) -> N
 # ---- formats
 
 
-def _recognise_folder(path: str, format_: str | None) -> FolderFormat:
+def _recognise_folder(path: str, format_: str | None, limits: Limits) -> FolderFormat:
     rows = [row for row in formats() if isinstance(row, FolderFormat) and format_ in (None, row.name)]
     for row in rows:
-        if row.recognises(Path(path)):
+        if row.recognises(Path(path), limits):
             return row
     expected = " or ".join(row.contains for row in rows) or f"a file of the format {format_}"
     raise InvalidInput(path, None, f"expected {expected}, got a folder without")
@@ -337,6 +337,8 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
             if sum(map(len, kept[1:])) >= _BEFORE_FALLBACK:
                 break
         passed += line_ends(block)
+    if fallback is not None and kept[0] and path != "-" and Path(path).is_file():
+        return fallback, b"", text_blocks(path, limits)  # The beginning tells the form of a log, such as the columns of CSV.
     if fallback is not None:
         return fallback, b"", chain((b"".join(kept),), blocks)
     if not first:

@@ -151,7 +151,7 @@ class FolderFormat(NamedTuple):
     """The row of a format whose recordings are folders. `with_model` is as in WholeFormat."""
 
     name: str
-    recognises: Callable[[Path], bool]
+    recognises: Callable[[Path, Limits], bool]
     judge: Callable[[Path, Limits], Judged]
     contains: str
     takes_invariants: bool = False

@@ -13,7 +13,7 @@ from kubeproof.conformance.run.run import run_format
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
-def _is_report(folder: Path) -> bool:
+def _is_report(folder: Path, _: Limits) -> bool:
     return any(folder.glob("client-*/operations.json*"))
 
 

@@ -41,7 +41,7 @@ def _store(model: Model | None) -> FolderFormat:
         return judge_store(folder, model, limits)
 
     contains = "history.edn (a store of Jepsen or Maelstrom)"
-    return FolderFormat("jepsen-store", lambda folder: bool(histories_in(folder)), judge, contains, with_model=_store)
+    return FolderFormat("jepsen-store", lambda folder, _: bool(histories_in(folder)), judge, contains, with_model=_store)
 
 
 def _log(path: str, text: str) -> Iterator[Entry]:

@@ -12,7 +12,7 @@ from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.format import Judged, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.facts import Malformed, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
 from kubeproof.conformance.systems.kubernetes.logs.order import Ordered

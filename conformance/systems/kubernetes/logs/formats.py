@@ -2,20 +2,24 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator
-from itertools import chain
+from contextlib import suppress
+from itertools import chain, dropwhile
 from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.run.format import FolderFormat, Judged, Recording, WholeFormat
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.log_lines import views
-from kubeproof.conformance.run.ndjson import read_blocks, text_blocks
+from kubeproof.conformance.run.ndjson import text_blocks, whole_lines
 from kubeproof.conformance.run.verdict import InvalidInput
 
 NAME = "kubernetes"
 PRINTED = (b'    "apiVersion": "', b'    "type": "ADDED"')
 """The second line of an object or of a first event that is printed on many lines."""
+BINARY = re.compile(rb"[\x01-\x06\x0e-\x1a]")
+"""Control codes that text does not have. Zeros prove nothing: a loss of power or a rotation leaves them in a log."""
 CONTAINS = "logs of a Kubernetes control plane: audit events, watches, etcd's events, clients' requests or ordinary logs"
 
 
@@ -34,7 +38,7 @@ def _is_export(start: bytes) -> bool:
 
 
 def _is_ordinary(block: bytes) -> bool:
-    from kubeproof.conformance.systems.kubernetes.logs.components.entries import has_entries
+    from kubeproof.conformance.systems.kubernetes.logs.components.reader import has_entries
 
     return has_entries(block)
 
@@ -54,32 +58,33 @@ def _judge_folder(folder: Path, limits: Limits, **options: Any) -> Judged:
 
 
 def _opened(path: Path, folder: Path, limits: Limits) -> Recording | None:
-    """Subfolders, as those of must-gather, also have archives and databases, which are skipped."""
-    chunks = text_blocks(str(path), limits)
+    """Folders, as those of must-gather, also have archives and databases, which are skipped."""
+    chunks = dropwhile(lambda chunk: not chunk.strip(b"\0"), text_blocks(str(path), limits))
     try:
         start = next(chunks, b"")
     except InvalidInput:
         if path.parent == folder or "audit" in path.name:
             raise
         return None
-    return (
-        None
-        if path.parent != folder and b"\0" in start and b"auditID" not in start
-        else Recording(str(path), chain((start,), chunks))
-    )
+    if b"\0" in start and BINARY.search(start) and b"auditID" not in start and not _is_ordinary(start):
+        return None
+    return Recording(str(path), chain((start,), chunks))
 
 
-def _recognises_folder(folder: Path) -> bool:
+def _recognises_folder(folder: Path, limits: Limits) -> bool:
     for path in _files(folder):
-        try:
-            if _is_export(next(text_blocks(str(path), Limits()), b"")):
+        with suppress(InvalidInput):
+            if (recording := _opened(path, folder, limits)) and _has_logs(recording, limits):
                 return True
-            for number, block in enumerate(read_blocks(str(path))):
-                if _is_ordinary(block) or (number == 0 and any(map(_recognises, block.split(b"\n")[:10]))):
-                    return True
-        except InvalidInput:
-            continue
     return False
+
+
+def _has_logs(recording: Recording, limits: Limits) -> bool:
+    path, chunks = recording
+    start = next(chunks, b"")
+    if _is_export(start) or any(map(_recognises, start.split(b"\n", 10)[:10])):
+        return True
+    return any(map(_is_ordinary, whole_lines(chain((start,), chunks), path, limits)))
 
 
 def _files(folder: Path) -> list[Path]:

@@ -18,7 +18,7 @@ from kubeproof.conformance.run.ndjson import line_ends, whole_lines
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.clients import ClientReader
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.etcd import EtcdReader
 from kubeproof.conformance.systems.kubernetes.logs.exports import Export, is_export
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
@@ -32,6 +32,7 @@ LINES = 1 << 32
 """More than a file has."""
 RECOGNISED_LINES = 1000
 """After so many lines of other text, a file is taken for an ordinary log."""
+_OF_KUBECTL = re.compile(rb'\s*\{\s*"(?:apiVersion|kind|type|object)"')
 
 
 KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
@@ -65,6 +66,8 @@ def reader_of(line: bytes) -> type[Any] | None:
         fields = msgspec.json.decode(line, type=dict[str, Raw])
     except (ValueError, RecursionError):
         return None
+    if "auditID" not in fields and not fields.keys().isdisjoint(("msg", "@message", "caller")):
+        return None  # A logger's fields may have any names: those of klog's "Event occurred" include `type` and `object`.
     found = next((reader for reader, known in KINDS.items() if any(each <= fields.keys() for each in known)), None)
     return found or (ListReader if is_list(next(iter(fields.values()), Raw(b""))) else None)
 
@@ -75,19 +78,38 @@ def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits
     if is_export(first):
         export = Export(path, chain((first,), chunks))
         return Source(path, export.blocks(), AuditReader, export.lines)
-    blocks, passed = whole_lines(chain((first,), chunks), path, limits), 0
-    if first.lstrip().startswith((b"{\n", b"{\r")):
+    blocks = whole_lines(chain((first,), chunks), path, limits)
+    if _has_indented_objects(first):
         blocks = one_line_each(blocks)
+    rest: list[Source] = []
+    components.read(path, _take_ordinary(path, blocks, rest))
+    return rest[0] if rest else None
+
+
+def _has_indented_objects(start: bytes) -> bool:
+    """Other JSON on many lines may be an export of ordinary logs, whose records keep their lines."""
+    if not start.lstrip().startswith((b"{\n", b"{\r")):
+        return False
+    return bool(_OF_KUBECTL.match(start) or _reader_in(next(one_line_each(iter((start,))))))
+
+
+def _take_ordinary(path: str, blocks: Iterator[bytes], rest: list[Source]) -> Iterator[bytes]:
+    """Yield the blocks before the first that a reader understands. From there on, the file is added to `rest`."""
+    passed = 0
+    has_lost_events = False
     with suppress(Incomplete):
         for block in blocks:
             # An API server may print its audit log among its own lines.
             if (passed < RECOGNISED_LINES or b"auditID" in block) and (found := _reader_in(block)):
                 blocks = chain((b"\n" * passed + block,), blocks)
-                return Source(path, found[1](blocks), found[0], is_verbatim=found[1] is iter)
-            _require_no_audit_event(path, passed + 1, block)
-            components.read(path, passed + 1, block)
+                rest.append(Source(path, found[1](blocks), found[0], is_verbatim=found[1] is iter))
+                return
+            # If its backend fails, it prints a summary of each lost event (k8s.io/apiserver, pkg/audit/metrics.go).
+            has_lost_events = has_lost_events or b"Error in audit plugin" in block
+            if not has_lost_events:
+                _require_no_audit_event(path, passed + 1, block)
+            yield block
             passed += line_ends(block)
-    return None
 
 
 def _require_no_audit_event(path: str, line: int, block: bytes) -> None:

@@ -11,9 +11,13 @@ from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, time_text
 from kubeproof.conformance.systems.kubernetes.logs.components import raft
 from kubeproof.conformance.systems.kubernetes.logs.components.damage import check_reports
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.components.leases import beliefs_in, check_lease
 from kubeproof.conformance.systems.kubernetes.logs.components.members import clusters_in, name_entries
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import LOSES_EVENTS
+from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import ELECTION_SAFETY, MONOTONE_TERM, ONE_VOTE, Outcomes
+from kubeproof.conformance.systems.kubernetes.logs.components.reader import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.components.temporary import doubt_elections
+from kubeproof.conformance.systems.kubernetes.logs.components.unplaced import NO_TIMES, doubt_unplaced
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, faults, leases, terms
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
@@ -26,12 +30,11 @@ from kubeproof.conformance.systems.kubernetes.logs.sources import Sources
 from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure
 
 NEEDS = {
-    raft.ELECTION_SAFETY: "no elections in the logs of two members",
-    raft.MONOTONE_TERM: "no two terms in the log of an etcd member",
-    raft.ONE_VOTE: "no votes in the log of an etcd member",
+    ELECTION_SAFETY: "no elections in the logs of two members",
+    MONOTONE_TERM: "no two terms in the log of an etcd member",
+    ONE_VOTE: "no votes in the log of an etcd member",
 }
 NO_HANDOVER = "no logs of two candidates in which a Lease changes hands and its former holder stops or restarts"
-NO_TIMES = "the lines have no times: save them with kubectl logs --timestamps, or journalctl -o short-iso"
 ONLY_EVENTS = "Events name new leaders, but not when former ones stop: add the audit log, or the logs of the components"
 
 
@@ -41,10 +44,8 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
     for tenure in judge.shared.tenures:
         tenures[tenure.lease].append(tenure)
     timeline, found = Timeline(), _of_history(judge, files)
-    if components.count:
+    if components.paths:
         found = _with_components(found, judge, components, tenures, timeline)
-    elif components.undated and not files.events:
-        found = Judged(components.undated, {}, not_judged=dict.fromkeys((*NEEDS, ONE_LEADER), NO_TIMES))
     for same in tenures.values():
         leases.draw_tenures(same, timeline, files.place)
     for unfenced in judge.shared.unfenced.values() if judge.findings.found[ONE_LEADER] else ():
@@ -118,7 +119,11 @@ def _with_components(
     found: Judged, judge: Judge, components: ComponentLogs, tenures: Mapping[str, Sequence[Tenure]], timeline: Timeline
 ) -> Judged:
     logs = components.finished(max((clock.latest for clock in judge.history.clocks.all), default=0.0) or None)
-    outcomes, needs = raft.Outcomes(), dict[str, str]()
+    outcomes, needs = Outcomes(), dict[str, str]()
+    if not logs and not found.events:
+        needs = dict.fromkeys((*NEEDS, ONE_LEADER), f"the lines have no times: {NO_TIMES}")
+    doubt_unplaced(components.unplaced, outcomes)
+    doubt_elections(logs, outcomes)
     clusters = clusters_in(logs)
     names = name_entries(logs, clusters)
     for cluster in clusters:
@@ -147,13 +152,12 @@ def _with_components(
     doubts = {id_: why for id_, why in outcomes.doubts.items() if id_ not in violated}
     verdicts = held | dict.fromkeys(doubts, Verdict.UNKNOWN) | violated
     lacking = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in verdicts}
-    undated = f"lines without a time are skipped ({components.undated:,})" * bool(components.undated)
-    remark = "; ".join(
-        filter(
-            None, (found.remark, *doubts.values(), *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles], undated)
-        )
-    )
-    return Judged(found.events + components.count, verdicts, violations, remark=remark, not_judged=lacking)
+    remarks = [found.remark, *doubts.values(), *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles]]
+    remarks += [f"{log.name} {LOSES_EVENTS}" for log in logs if any(entry.hint == LOSES_EVENTS for entry in log.entries)]
+    if components.skipped:
+        remarks.append(f"lines that lack a time or a subject are skipped ({components.skipped:,})")
+    remark = "; ".join(filter(None, remarks))
+    return Judged(found.events + components.count + components.skipped, verdicts, violations, remark=remark, not_judged=lacking)
 
 
 def _why_not_checked(property_: Property, judge: Judge) -> str:

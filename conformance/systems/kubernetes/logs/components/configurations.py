@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
 
-_SERVER = re.compile(r"(?:oter|Staging) (?:ID:)?(\S{1,255}) (?:Address:)?([^\s}]{1,255})\}")
-"""The id and the address in `{Suffrage:Voter ID:a Address:b}` and in `{Voter a b}`."""
+_SERVER = re.compile(r"(?:(?:oter|Staging) (?:ID:)?|\.ID=)(\S{1,255}) (?:Address:|\w{1,16}\.Address=)?([^\s}]{1,255})")
+"""The id and the address in `{Suffrage:Voter ID:a Address:b}`, in `{Voter a b}`, and in the fields of JSON."""
 
 
 @dataclass(slots=True)

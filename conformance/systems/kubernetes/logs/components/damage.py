@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
-from kubeproof.conformance.systems.kubernetes.logs.components.raft import DURABLE, SAME_HASH, Outcomes
+from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import DURABLE, SAME_HASH, Outcomes
 from kubeproof.conformance.systems.kubernetes.logs.components.temporary import find_temporary
 
 _REPORTS = (Kind.CORRUPT, Kind.LOG_LOST, Kind.DAMAGED)

@@ -1,122 +1,143 @@
-"""Separates a message from what loggers, journald, kubectl and container runtimes put around it."""
+"""Finds a component's message anywhere in a line or a record, then its time, then its process.
+
+Envelopes may be nested in any way, such as etcd's JSON in a line of journald in a record of Loki.
+"""
 
 from __future__ import annotations
 
 import re
-from contextlib import suppress
-from datetime import UTC, datetime
-from typing import Any, NamedTuple
+from functools import reduce
+from itertools import islice
+from typing import NamedTuple
 
-import msgspec
-
-NO_YEAR = 2000
-"""Stands for the year that klog and syslog omit. It is a leap year, so every date exists."""
-MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
-
-_CLOCK = r"\d\d:\d\d:\d\d(?:[.,]\d+)?"
-_TIME = re.compile(
-    rf"(?P<date>\d{{4}}[-/]\d\d[-/]\d\d)[T ](?P<clock>{_CLOCK})(?P<zone>Z| UTC| ?[+-]\d\d:?\d\d)?"
-    rf"|\b[IWEF](?P<month>\d\d)(?P<day>\d\d) (?P<klog>{_CLOCK}) +(?P<pid>\d+)"
-    rf"|\b(?P<name>{'|'.join(MONTHS)}) +(?P<number>\d\d?) (?P<syslog>{_CLOCK})"
+from kubeproof.conformance.systems.kubernetes.logs.components.fields import OWN_TEXTS, Fields, decode_object, find_layout, flatten
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import Found, Kind, find_message
+from kubeproof.conformance.systems.kubernetes.logs.components.origins import LEVELS, Origin, read_labels, read_words, split_file
+from kubeproof.conformance.systems.kubernetes.logs.components.times import (
+    KLOG,
+    STAMP,
+    Time,
+    combine,
+    read_klog,
+    read_stamp,
+    read_value,
 )
-_KUBECTL = re.compile(r"\[pod/([^\s\]]+)\] ")
-_JOURNAL = re.compile(r" (\S+) ([^\s\[]+)\[(\d+)\]: ")
-_COLOUR = re.compile(r"\x1b\[[0-9;]*[A-Za-z]")
-_OWN_TEXT = ("msg", "@message")
-_WRAPPED_TEXT = ("MESSAGE", "log", "message", "textPayload", "line")
-_TIMES = ("ts", "@timestamp", "time", "timestamp", "__REALTIME_TIMESTAMP")
-_ORIGINS = ("_HOSTNAME", "SYSLOG_IDENTIFIER", "logStreamName", "pod", "host", "hostname")
 
+LONGEST_HEADER = 1 << 12
+"""A message that starts later in its line is quoted there, so the line's time is not its own."""
+ENVELOPES = 4
+"""No more envelopes than these are opened."""
 
-class Time(NamedTuple):
-    """Seconds since the epoch. Without a zone it is taken for UTC, and without a year it is in NO_YEAR."""
-
-    seconds: float
-    has_zone: bool
-    has_year: bool
-    is_whole: bool
+_COLOUR = re.compile(r"(?:\x1b|#033|\\u001b)\[[0-9;]{0,32}[A-Za-z]")  # rsyslog writes the escape character as #033.
+_OBJECT = re.compile(r'\{ {0,8}"')
+_OWN_FIELDS = re.compile(r'(?:^|(?<!,)\s)(?:time|ts|t|timestamp|level|lvl|msg|message)=|\{ ?"')
+_OWN_TIME = re.compile(r'\b(?:time|ts|t|timestamp)(?:=|": ?)(?:"([^"]{1,64})|([^\s,]{1,64}))')
+_OWN_LEVEL = re.compile(r"(?<=\d) [CEWNID] \| |(?<=[\dZ]) \[[A-Z]{3,5}\] ")
+_AFTER_TIME = re.compile(rf" \{{[^{{}}]{{0,2048}}\}}|(?! (?i:{LEVELS})\b)(?: [\w.-]{{1,255}}){{1,2}}(?:\[\d{{1,10}}\])?: ")
+"""The labels of logcli, or the machine and the program in a line of syslog."""
+_ABOUT_OBJECTS = (Kind.WORKS, Kind.HINT, Kind.CRASHES)
+"""The fields `pod` and `node` of such a message name its subject."""
 
 
 class Message(NamedTuple):
-    """What a process has logged. Fields of JSON follow the `text` as name=value, as in hclog's lines.
+    """What a process has logged. `found` is None if that says nothing about leaders."""
 
-    `origin` tells the processes of one file apart, and `pid` their restarts, as far as the line does.
-    """
-
-    text: str
+    found: Found | None
     time: Time | None
-    origin: str = ""
-    pid: str = ""
+    origin: Origin
+
+    def within(self, outer: Message) -> Message:
+        """Add what an envelope says."""
+        return Message(self.found, combine(self.time, outer.time), self.origin.within(outer.origin))
 
 
-def message_in(line: str) -> Message:
-    """The message of a line, with the most telling of its times."""
-    line = _COLOUR.sub("", line) if "\x1b" in line else line
-    begin = line.find('{"')
-    inner = _of_json(line[begin:]) if begin >= 0 else None
-    if inner is None:
-        return _of_text(line)
-    return _within(inner, _of_text(line[:begin], is_prefix=True)) if begin else inner
+def read_line(line: str, depth: int = 0) -> list[Message]:
+    """Return the message of a line, or those of a record in it."""
+    line = _COLOUR.sub("", line) if "[" in line else line
+    begin = _OBJECT.search(line)
+    record = decode_object(line[begin.start() : line.rfind("}") + 1]) if begin and depth < ENVELOPES else None
+    if begin is None or record is None:
+        return [_read_text(line)]
+    prefix = line[: begin.start()]
+    fields = flatten(record)
+    if not prefix:
+        return read_record(fields, depth)
+    if find_layout(tuple(fields)).texts and not KLOG.search(prefix) and find_message(prefix) is None:
+        outer = _read_text(prefix, is_envelope=True)
+        return [message.within(outer) for message in read_record(fields, depth)]
+    return [_read_text(_append_fields(prefix.rstrip(), fields, "") + line[line.rfind("}") + 1 :])]  # zap's console
 
 
-def _of_text(line: str, *, is_prefix: bool = False) -> Message:
-    # Later times belong to the message: a logger's header ends with its level, or with the source line.
-    stamps = [*_TIME.finditer(line, 0, line.find('"') if '"' in line else len(line))][:3]
-    times = [time for each in stamps if (time := _time_of(each))]
-    time = max(reversed(times), key=lambda each: (each.has_zone, not each.is_whole, each.has_year), default=None)
-    pid = next((each["pid"] for each in stamps if each["pid"]), "")
-    if found := _KUBECTL.match(line):
-        return Message(line, time, found[1], pid)
-    if stamps and (found := _JOURNAL.match(line, stamps[0].end())):
-        return Message(line, time, f"{found[1]}/{found[2]}", found[3])
-    head = line[: stamps[0].start()] if stamps else line * is_prefix
-    return Message(line, time, head.removesuffix("raft").strip(" \t|:"), pid)
+def read_record(fields: Fields, depth: int = 0) -> list[Message]:
+    """Return the messages in the first field that has any. One that is known for messages is preferred."""
+    layout = find_layout(tuple(fields))
+    time = next(filter(None, (read_value(fields[path]) for path in layout.times)), None)
+    for path in layout.texts or fields:
+        text = fields[path]
+        if not isinstance(text, str):
+            continue
+        if path in OWN_TEXTS and not (text.startswith("{") or KLOG.search(text)):
+            return [_read_own(fields, path, time)]
+        messages = [message for line in text.splitlines() for message in read_line(line, depth + 1)]
+        if len(messages) == 1 and messages[0].time is None and path.lower().endswith(("message", "msg")):
+            own = _read_own(fields, path, time)
+            if own.found and own.found.pattern.kind is not Kind.CRASHES:  # The reason of a crash would include the fields.
+                return [own]
+        if any(message.found for message in messages):
+            outer = Message(None, time, read_labels(fields))
+            return [message.within(outer) for message in messages]
+    return [Message(None, time, read_labels(fields))]
 
 
-def _time_of(found: re.Match[str]) -> Time | None:
-    if found["date"]:
-        date, clock = found["date"].replace("/", "-"), found["clock"]
-    elif found["klog"]:
-        date, clock = f"{NO_YEAR}-{found['month']}-{found['day']}", found["klog"]
+def _read_own(fields: Fields, path: str, time: Time | None) -> Message:
+    """Read a record that a process has written itself, so that the other fields belong to its message."""
+    others = dict(fields)
+    text = others.pop(path)
+    parent = path[: path.rfind(".") + 1]
+    logger = others.get(f"{parent}@module")
+    found = find_message(_append_fields(f"{logger}: {text}" if logger else text, others, parent))
+    if found and found.pattern.kind in _ABOUT_OBJECTS:
+        subjects = (f"{parent}pod", f"{parent}node")
+        others = {name: value for name, value in others.items() if not name.startswith(subjects)}
+    return Message(found, time, read_labels(others))
+
+
+def _append_fields(text: str, fields: Fields, parent: str) -> str:
+    """Fields follow the text as name=value, as in the lines of klog and hclog."""
+    return " ".join([text, *[f"{name.removeprefix(parent)}={value}" for name, value in fields.items()]])
+
+
+def _read_text(line: str, *, is_envelope: bool = False) -> Message:
+    """Read a line of text. All before the message is its header, whose last part the process may have written itself."""
+    file, line = split_file(line.replace("\\/", "/"))  # Azure escapes slashes.
+    found = None if is_envelope else find_message(line)
+    at = found.at if found else len(line)
+    if found and at > LONGEST_HEADER:
+        return Message(found, None, Origin())
+    at = min(at, LONGEST_HEADER)
+    if klog := KLOG.search(line, 0, at + len("F0102 03:04:05.000000 1234567 ")):
+        own = Message(found, read_klog(klog), Origin(file=file, pid=klog["pid"]))
+        end = klog.start()
+    elif structured := _OWN_FIELDS.search(line, 0, at):
+        time = _OWN_TIME.search(line, structured.start())
+        own = Message(found, read_value(time[1] or time[2]) if time else None, Origin(file=file))
+        end = structured.start()
     else:
-        date, clock = f"{NO_YEAR}-{MONTHS.index(found['name']) + 1:02}-{found['number']:0>2}", found["syslog"]
-    zone = (found["zone"] or "").strip().replace("UTC", "Z")
-    with suppress(ValueError, OverflowError):
-        time = datetime.fromisoformat(f"{date}T{clock}{zone or 'Z'}")
-        return Time(time.timestamp(), bool(zone), bool(found["date"]), len(clock) == len("00:00:00"))
-    return None
+        own = Message(found, None, Origin(file=file))
+        end = at if is_envelope else _find_end_of_header(line[:at])
+    return own.within(_read_header(line[:end])) if end else own
 
 
-def _of_json(text: str) -> Message | None:
-    try:
-        fields: dict[str, Any] = msgspec.json.decode(text)
-    except (ValueError, RecursionError):
-        return None
-    if isinstance(properties := fields.get("properties"), dict):  # Azure
-        fields |= properties
-    time = next((found for name in _TIMES if name in fields and (found := _time_in(fields[name]))), None)
-    for name in _OWN_TEXT:
-        if isinstance(own := fields.pop(name, None), str):
-            logger = f"{fields['@module']}: " if "@module" in fields else ""
-            return Message(" ".join([logger + own, *[f"{key}={value}" for key, value in fields.items()]]), time)
-    for name in _WRAPPED_TEXT:
-        if isinstance(wrapped := fields.get(name), str):
-            origin = "/".join([str(fields[each]) for each in _ORIGINS if each in fields])
-            return _within(message_in(wrapped.rstrip()), Message("", time, origin, str(fields.get("_PID", ""))))
-    return None
+def _find_end_of_header(text: str) -> int:
+    """What follows the last time is the process's own: a level, the name of a logger, a place in the code."""
+    level = _OWN_LEVEL.search(text)
+    stamps = [*islice(STAMP.finditer(text, 0, level.start() if level else len(text)), ENVELOPES)]
+    if not stamps:
+        return 0
+    labels = _AFTER_TIME.match(text, stamps[-1].end())
+    return (labels or stamps[-1]).end()
 
 
-def _time_in(value: object) -> Time | None:
-    """zap counts seconds, Kubernetes milliseconds, and journald microseconds."""
-    if isinstance(value, str) and (found := _TIME.match(value)):
-        return _time_of(found)
-    with suppress(ValueError, TypeError, OverflowError):
-        number = float(value)  # type: ignore[arg-type]
-        seconds = number / (1e6 if number > 1e14 else 1e3 if number > 1e11 else 1)
-        return Time(datetime.fromtimestamp(seconds, UTC).timestamp(), True, True, False)
-    return None
-
-
-def _within(inner: Message, outer: Message) -> Message:
-    is_better = inner.time is not None and (inner.time.has_zone or outer.time is None or not outer.time.has_zone)
-    return Message(inner.text, inner.time if is_better else outer.time, outer.origin or inner.origin, outer.pid or inner.pid)
+def _read_header(header: str) -> Message:
+    times = [read_stamp(stamp) for stamp in STAMP.finditer(header)]
+    return Message(None, reduce(combine, reversed(times), None), read_words(STAMP.sub(" ", header)))

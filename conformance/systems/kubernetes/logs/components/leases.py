@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
-from kubeproof.conformance.systems.kubernetes.logs.components.raft import Outcomes
+from kubeproof.conformance.systems.kubernetes.logs.components.names import are_successive
+from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import Outcomes
 from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID
 
 _ENDS = (Kind.FAILS, Kind.EXITS, Kind.STOPS)
@@ -39,7 +40,8 @@ class Belief:
 def beliefs_in(logs: Sequence[Log]) -> dict[str, list[Belief]]:
     """By Lease, the earliest first. A log may have been saved twice."""
     found: dict[str, list[Belief]] = defaultdict(list)
-    for belief in sorted((each for log in logs for each in _beliefs(log)), key=lambda each: each.first.time):
+    beliefs = [belief for entries in _join_rotated(logs) for belief in _beliefs(entries)]
+    for belief in sorted(beliefs, key=lambda each: each.first.time):
         same = found[belief.lease]
         if not same or belief.first.time - same[-1].first.time >= 1 or belief.first.pid != same[-1].first.pid:
             same.append(belief)
@@ -48,12 +50,24 @@ def beliefs_in(logs: Sequence[Log]) -> dict[str, list[Belief]]:
     return found
 
 
-def _beliefs(log: Log) -> Iterator[Belief]:
+def _join_rotated(logs: Iterable[Log]) -> Iterator[list[Entry]]:
+    """A process may acquire a Lease in one file, and give it up in the next."""
+    by_name: dict[str, list[Log]] = defaultdict(list)
+    for log in sorted(logs, key=lambda each: each.entries[0].time):
+        by_name[log.name].append(log)
+    for same in by_name.values():
+        if are_successive(same):
+            yield [entry for log in same for entry in log.entries]
+        else:
+            yield from (log.entries for log in same)
+
+
+def _beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
     held: dict[tuple[str, str], Belief] = {}
     first_of: dict[str, Entry] = {}
     waiting: set[tuple[str, str]] = set()
     latest: dict[str, Belief] = {}
-    for entry in log.entries:
+    for entry in entries:
         key, first = (entry.pid, entry.other), first_of.setdefault(entry.pid, entry)
         if entry.kind is Kind.ATTEMPTS:
             waiting.add(key)
@@ -89,23 +103,54 @@ def check_lease(beliefs: Sequence[Belief], outcomes: Outcomes, audited: tuple[fl
 
     A log that just ends proves nothing: its process may have been killed, or may still believe to lead.
     """
+    is_alone = len({belief.first.log for belief in beliefs}) == 1
     for former, next_ in pairwise(beliefs):
         is_another = former.first.log is not next_.first.log or former.first.time < next_.first.time < former.last.time
         if is_another and next_.first.kind is Kind.ACQUIRES and (former.is_given_up or former.restart):
             outcomes.checked.add(ID)
+    for former, next_ in pairwise(beliefs):
+        if not _is_audited(former.first, next_.last, audited) and (why := _find_doubt(former, next_, is_alone=is_alone)):
+            outcomes.doubts.setdefault(ID, why)
     for former, next_ in overlaps(beliefs):
-        if audited and audited[0] <= next_.first.time and former.last.time <= audited[1] + CLOCKS_DIFFER_S:
+        if _is_audited(next_.first, former.last, audited):
             continue
         seconds = former.last.time - next_.first.time
         if seconds >= ZONES_DIFFER_S and not (former.last.has_zone and next_.first.has_zone):
             why = f"the logs of {former.name} and {next_.name} may be in two time zones: save them with --timestamps"
-            outcomes.obstacles.setdefault(ID, why)
+            outcomes.doubts.setdefault(ID, why)
             continue
+        if seconds >= ZONES_DIFFER_S and former.first.log is not former.last.log:
+            why = f"{former.name} may have acquired Lease {former.lease} again between its files: join them if none is missing"
+            outcomes.doubts.setdefault(ID, why)
+            continue
+        successor = "another process of this name" if next_.name == former.name else next_.name
         outcomes.violated(
             ID,
             f"{former.name} believes that it holds Lease {former.lease} for at least {seconds:.1f} s "
-            f"after {next_.name} has acquired it; only an audit log tells whether both have written",
+            f"after {successor} has acquired it; only an audit log tells whether both have written",
             (former.first, f"{former.name} is leader"),
             (next_.first, f"{next_.name} acquires the Lease"),
             (former.last, f"{former.name} {'steps down' if former.last.kind in _ENDS else 'is still leader'}"),
         )
+
+
+def _is_audited(first: Entry, last: Entry, audited: tuple[float, float] | None) -> bool:
+    return audited is not None and audited[0] <= first.time and last.time <= audited[1] + CLOCKS_DIFFER_S
+
+
+def _find_doubt(former: Belief, next_: Belief, *, is_alone: bool) -> str:
+    """Say why a later line may show that a process has led for too long, if the logs do not tell whose line it is."""
+    if next_.first.kind is not Kind.ACQUIRES:
+        has_ended = (former.is_given_up or former.restart) and former.last.time < next_.last.time + 1
+        if has_ended or former.first.kind is not Kind.ACQUIRES or next_.last.time - former.first.time <= CLOCKS_DIFFER_S:
+            return ""
+        after = f"{next_.name} holds Lease {former.lease} after {former.name} has acquired it"
+        return f"{after}, but {next_.last.log.path} does not say since when: add its earlier lines"
+    if not is_alone or former.is_given_up or former.first.pid != next_.first.pid:
+        return ""
+    # The last such line is near the end of a log, so the search starts there.
+    log = next_.first.log
+    last = next((entry for entry in reversed(log.entries) if entry.kind in (Kind.RENEWS, Kind.WORKS, *_ENDS)), None)
+    if last is None or last.time - next_.first.time <= CLOCKS_DIFFER_S:
+        return ""
+    return f"{log.path}:{last.line} may be of either process that acquires Lease {former.lease} there: save each pod's log apart"

@@ -88,7 +88,7 @@ def _processes(log: Log) -> Iterator[Process]:
     waiting: list[Entry] = []
     member = name = ""
     temporary = find_temporary(log)
-    for entry, following in pairwise([*log.entries, None]):
+    for index, (entry, following) in enumerate(pairwise([*log.entries, None])):
         assert entry is not None
         if entry.kind in OF_LEASES or entry in temporary:
             continue
@@ -96,7 +96,7 @@ def _processes(log: Log) -> Iterator[Process]:
         member = "" if entry.kind is Kind.NAME else entry.member or member
         # A start logs the term that it has read as a change of role, before it says that it starts.
         is_start = following is not None and following.kind is Kind.START and following.member == member
-        if not member or entry.kind is Kind.FORCED or (entry.kind is Kind.CLUSTER and _is_before_start(entry, log)):
+        if not member or entry.kind is Kind.FORCED or (entry.kind is Kind.CLUSTER and _is_before_start(log.entries, index)):
             waiting.append(entry)
         elif not (is_start and entry.kind is Kind.ROLE):
             process = current.get(member)
@@ -107,9 +107,10 @@ def _processes(log: Log) -> Iterator[Process]:
             waiting, name = [], ""
 
 
-def _is_before_start(entry: Entry, log: Log) -> bool:
+def _is_before_start(entries: Sequence[Entry], index: int) -> bool:
     """etcd names its cluster both before it starts Raft, and once it has joined."""
-    later = [each for each in log.entries[log.entries.index(entry) + 1 :][:4] if each.member == entry.member]
+    entry = entries[index]
+    later = [each for each in entries[index + 1 : index + 5] if each.member == entry.member]
     return any(each.kind is Kind.START for each in later[:2]) and later[0].time - entry.time < CLOCKS_DIFFER_S
 
 
@@ -125,6 +126,9 @@ def _complete(processes: Sequence[Process]) -> None:
             clusters.setdefault(process.member, process.cluster)
     # Members that name each other are in one cluster.
     peers = [(each.member, entry.other) for each in processes for entry in each.entries if entry.kind in (Kind.VOTE, Kind.KNOWS)]
+    members: dict[str, set[str]] = defaultdict(set)
+    for process in processes:
+        members[process.entries[0].log.name].add(process.member)
     for process in processes:
         if process.member not in clusters:
             group = _connected(process.member, peers)
@@ -134,8 +138,7 @@ def _complete(processes: Sequence[Process]) -> None:
             )
         clusters[process.member] = process.cluster = process.cluster or clusters[process.member]
         log = process.entries[0].log
-        is_shared = any(each.member != process.member and each.entries[0].log.name == log.name for each in processes)
-        process.name = names.get(process.member) or (process.member if is_shared else log.name)
+        process.name = names.get(process.member) or (process.member if len(members[log.name]) > 1 else log.name)
 
 
 def _assign_configurations(processes: Sequence[Process]) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -41,6 +40,9 @@ class Kind(Enum):
     EXITS = auto()
     STOPS = auto()
     HINT = auto()  # perhaps other: a duration
+    SOME_LEASE = auto()  # a message about the holder of a Lease, but cut off, or without the field that names the Lease
+    SOME_TERM = auto()  # the same for the leader of a term
+    HEADING = auto()  # other: the file or the container whose lines follow
 
 
 class Pattern(NamedTuple):
@@ -55,6 +57,15 @@ class Pattern(NamedTuple):
     hint: str = ""
 
 
+class Found(NamedTuple):
+    """A pattern with its groups, and the place `at` which it matches in a text."""
+
+    pattern: Pattern
+    groups: dict[str, str | None]
+    text: str
+    at: int
+
+
 def _pattern(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> Pattern:
     return Pattern(kind, keyword, expression or re.escape(keyword), hint)
 
@@ -64,14 +75,21 @@ def _quote(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> Pa
     return Pattern(kind, keyword, f"(?P<other>{expression or re.escape(keyword)})", hint)
 
 
+# Every repetition that may fail has a bound. Otherwise a long line would take quadratic time.
+_GAP = ".{0,1000}"
 _ID = "[0-9a-f]{1,16}"
 _MEMBER, _OTHER, _TERM = rf"\b(?P<member>{_ID})", f"(?P<other>{_ID})", r"(?P<term>\d{1,20})"
-_LEASE = r"""(?:\.\.\.)?"?(?:.*? lock=\\?"?| )(?P<other>[\w.-]+/[\w.:-]*\w)"""
-_DURATION = r"(?P<other>\d[\d.hm]*[µnm]?s)"
-_LAST = r"\[logterm: (?P<last_term>\d{1,20}), index: (?P<last_index>\d{1,20})[^\]]*\]"
+_LEASE = r"""(?:\.\.\.)?"?(?:.{0,1000}?\block[\\"]{0,2}[=:] ?[\\"]{0,2}| {1,2})(?P<other>[\w.-]{1,63}/[\w.:-]{0,252}\w)"""
+_NODE = r"Node at (?P<member>\S{1,255})"
+_ENTERS = rf"entering (?P<other>(?i:follower|candidate|leader)) state(?:{_GAP}term[= ]{_TERM})?"
+_DURATION = r"(?P<other>\d[\d.hm]{0,30}[µnm]?s)"
+_LAST = r"\[logterm: (?P<last_term>\d{1,20}), index: (?P<last_index>\d{1,20})[^\]]{0,64}\]"
 _OFFERED = _LAST.replace("last_", "offered_")
-_STORED = r", commit: (?P<commit>\d{1,20}), .* lastindex: (?P<last_index>\d{1,20}), lastterm: (?P<last_term>\d{1,20})"
+_STORED = r", commit: (?P<commit>\d{1,20}), .{0,64} lastindex: (?P<last_index>\d{1,20}), lastterm: (?P<last_term>\d{1,20})"
+_PEER = r"\{(?:Voter|Nonvoter) [^}]{1,512}\}|\.ID=\S{1,255} \w{1,16}\.Address=\S{1,255}"
 _REASON = r"(?P<other>[^\n]{1,160})"
+_IDS = f"(?={_GAP} local-member-id={_MEMBER})(?={_GAP} cluster-id={_OTHER})"
+_KLOG_FATAL = rf"\bF[01]\d{{3}} [\d:.]{{8,18}} {{1,8}}\d{{1,10}} \S{{1,255}}\] {_REASON}"
 _LEVEL = r"^(?P<other>[^\n=]{{1,160}}) level={}\b"
 _DAEMON = r"(?:etcd|k3s|rke2|kube-|consul|nomad|vault)[\w-]{0,30}"
 _STATUS = r"status=(?!0/|15/|143)\d+(?:/\w+)?"
@@ -83,29 +101,33 @@ _FATAL = "exits with a fatal error"
 _NO_LEADER = "reports that there is no leader"
 FAILED = "fails"
 """The hint of a campaign that is known to have failed."""
+LOSES_EVENTS = "loses audit events, since its audit backend fails"
 
 PATTERNS = (
+    _pattern(Kind.HEADING, "==> ", r"^==> (?P<other>.{1,1024}) <==$"),  # head and tail
+    _pattern(Kind.HEADING, "==== START logs", r"^==== START logs for container \S+ of pod \S{1,63}/(?P<other>\S+)"),  # kubectl
+    _pattern(Kind.HINT, "Error in audit plugin", "", LOSES_EVENTS),
     _pattern(Kind.TEMPORARY, "Starting temporary etcd"),
     _pattern(Kind.TEMPORARY, "starting an etcd server", r"data-dir\W{1,4}\S{0,255}/etcd-tmp\b"),
     _pattern(Kind.TEMPORARY, "embed: data dir = ", r"data dir = \S{0,255}/etcd-tmp\b"),
     _pattern(Kind.NAME, "Starting etcd for "),
-    _pattern(Kind.NAME, "starting an etcd server", r"starting an etcd server .*? name=(?P<other>\S+)"),
+    _pattern(Kind.NAME, "starting an etcd server", rf"starting an etcd server{_GAP}? name=(?P<other>\S+)"),
     _pattern(Kind.NAME, "embed: name = ", r"name = (?P<other>\S+)"),
     _pattern(Kind.CLUSTER, "starting member ", rf"starting member {_MEMBER} in cluster {_OTHER}"),
-    _pattern(Kind.CLUSTER, " local member", rf" local member(?=.* local-member-id={_MEMBER})(?=.* cluster-id={_OTHER})"),
+    _pattern(Kind.CLUSTER, " local member", f" local member{_IDS}"),
     _pattern(Kind.FORCED, "forcing restart", rf"forcing restart of member {_MEMBER} in cluster {_OTHER}"),
-    _pattern(Kind.FORCED, "forcing restart", rf"forcing restart(?:(?=.* local-member-id={_MEMBER})(?=.* cluster-id={_OTHER}))?"),
-    _pattern(Kind.START, "newRaft ", rf"newRaft {_MEMBER} \[peers: \[[^\]]*\], term: {_TERM}(?:{_STORED})?"),
+    _pattern(Kind.FORCED, "forcing restart", f"forcing restart(?:{_IDS})?"),
+    _pattern(Kind.START, "newRaft ", rf"newRaft {_MEMBER} \[peers: \[[^\]]{{0,1000}}\], term: {_TERM}(?:{_STORED})?"),
     # hashicorp/raft logs no term here, but one without a configuration has none.
     _pattern(Kind.START, "initial configuration", r"raft: [Ii]nitial configuration:? \(?index=(?P<term>0\b)?(?P<other>.*)"),
     _quote(Kind.PEERS, "updating configuration", r"\{Suffrage:.*"),
-    _quote(Kind.PEERS, "pipelining replication", r"\{(?:Voter|Nonvoter) [^}]{1,512}\}"),
-    _quote(Kind.PEERS, "equestVote RPC", r"\{(?:Voter|Nonvoter) [^}]{1,512}\}"),
+    _quote(Kind.PEERS, "pipelining replication", _PEER),
+    _quote(Kind.PEERS, "equestVote RPC", _PEER),
     _pattern(Kind.CAMPAIGNS, "is starting a new election", rf"{_MEMBER} (?P<other>is starting a new election) at term"),
     _quote(Kind.CAMPAIGNS, "Election timeout reached", "", FAILED),
     _quote(Kind.CAMPAIGNS, "pre-vote campaign failed", "", FAILED),
     _pattern(Kind.ROLE, " became ", rf"{_MEMBER} became (?P<other>follower|(?:pre-)?candidate|leader) at term {_TERM}"),
-    _pattern(Kind.UNREACHABLE, " became ", rf"peer (?=became inactive .* peer-id={_OTHER})"),
+    _pattern(Kind.UNREACHABLE, " became ", rf"peer (?=became inactive{_GAP} peer-id={_OTHER})"),
     _pattern(Kind.UNREACHABLE, " became ", rf"peer {_OTHER} became inactive"),
     _pattern(Kind.VOTE, " MsgVote ", rf"{_MEMBER} {_LAST} cast MsgVote for {_OTHER} {_OFFERED} at term {_TERM}"),
     _pattern(Kind.REQUESTS, " MsgVote ", rf"{_MEMBER} {_LAST} sent MsgVote request to {_ID} at term {_TERM}"),
@@ -145,12 +167,10 @@ PATTERNS = (
     _pattern(Kind.LOSES, "raft.node: ", rf"{_MEMBER} lost leader {_OTHER} at term {_TERM}"),
     _pattern(Kind.NO_QUORUM, "failed to contact quorum of nodes, stepping down"),
     _pattern(Kind.NO_QUORUM, "stepped down to follower since quorum"),
-    _pattern(
-        Kind.ENTERS,
-        "entering ",
-        rf"(?i)(?=.*Node at (?P<member>\S+))(?=.*entering (?P<other>follower|candidate|leader) state)(?:.*term[= ]{_TERM})?",
-    ),
-    _pattern(Kind.WINS, "lection won", rf"raft: [Ee]lection won(?:.*term={_TERM})?"),
+    _pattern(Kind.ENTERS, "entering ", rf"{_NODE} \S{{1,12}} {_ENTERS}"),
+    _pattern(Kind.ENTERS, "entering ", rf"(?=entering .{{1,255}}?{_NODE}){_ENTERS}"),
+    _pattern(Kind.ENTERS, "entering ", rf"raft: {_ENTERS}"),  # In JSON, the node is an empty object.
+    _pattern(Kind.WINS, "lection won", rf"raft: [Ee]lection won(?:{_GAP}term={_TERM})?"),
     _pattern(Kind.ATTEMPTS, "ttempting to ", rf"ttempting to acquire leader lease{_LEASE}"),
     _pattern(Kind.ACQUIRES, "uccessfully ", rf"uccessfully acquired lease{_LEASE}"),
     _pattern(Kind.RENEWS, "uccessfully ", rf"uccessfully renewed lease{_LEASE}"),
@@ -159,12 +179,12 @@ PATTERNS = (
     _pattern(
         Kind.LEASE_ERROR,
         "Failed to update l",
-        rf"Failed to update (?:lock|lease)(?! optimistically)(?=[:\"]|.*lock=)(?:{_LEASE})?",
+        rf"Failed to update (?:lock|lease)(?! optimistically)(?=[:\"]|{_GAP}lock=)(?:{_LEASE})?",
     ),
     _pattern(Kind.LEASE_ERROR, "rror initially creating ", rf"creating (?:leader election record|lease lock)(?:{_LEASE})?"),
     _pattern(Kind.WORKS, "uccessfully ", "Successfully bound pod"),
     _pattern(Kind.WORKS, "ttempting to ", "Attempting to (?:bind|schedule) pod"),
-    _pattern(Kind.WORKS, "Event occurred", "Event occurred.*(?:SuccessfulCreate|SuccessfulDelete|ScalingReplicaSet)"),
+    _pattern(Kind.WORKS, "Event occurred", f"Event occurred{_GAP}(?:SuccessfulCreate|SuccessfulDelete|ScalingReplicaSet)"),
     _pattern(Kind.WORKS, "Too few replicas"),
     _pattern(Kind.WORKS, "Too many replicas"),
     _pattern(Kind.EXITS, "election lost", "[Ll]eader ?election lost"),
@@ -178,19 +198,19 @@ PATTERNS = (
     _pattern(Kind.CRASHES, "fatal", r'level=fatal msg="(?P<other>(?:[^"\\]|\\.){1,160})', _FATAL),
     _pattern(Kind.CRASHES, "fatal", _LEVEL.format("fatal"), _FATAL),
     _pattern(Kind.CRASHES, " C | ", rf"\d C \| {_REASON}", _FATAL),
-    *[_pattern(Kind.CRASHES, month, rf"\bF[01]\d{{3}} [\d:.]{{8,18}} +\d+ \S+\] {_REASON}", _FATAL) for month in ("F0", "F1")],
+    *[_pattern(Kind.CRASHES, month, _KLOG_FATAL, _FATAL) for month in ("F0", "F1")],
     _quote(Kind.CRASHES, "Main process exited", rf"{_DAEMON}\.service: Main process exited, code=\w+, {_STATUS}", "reports"),
     _quote(Kind.CRASHES, "Killed process ", rf"[Oo]ut of memory: Killed process \d+ \({_DAEMON}\)", "reports"),
     _pattern(
         Kind.HINT,
         "heartbeat on time",
-        rf"heartbeat on time(?:.*(?:exceeded-duration=|timeout for ){_DURATION})?",
+        rf"heartbeat on time(?:{_GAP}(?:exceeded-duration=|timeout for ){_DURATION})?",
         "sends a heartbeat late",
     ),
-    _pattern(Kind.HINT, "took too long", rf"apply request took too long(?:.* took={_DURATION})?", "applies a request slowly"),
+    _pattern(Kind.HINT, "took too long", rf"apply request took too long(?:{_GAP} took={_DURATION})?", "applies a request slowly"),
     _pattern(Kind.HINT, "took too long", rf"took too long \({_DURATION}\) to execute", "applies a request slowly"),
     _pattern(Kind.HINT, "took too long", "ReadIndex response took too long", "waits for its leader to confirm a read"),
-    _pattern(Kind.HINT, "slow fdatasync", rf"slow fdatasync(?:.* took={_DURATION})?", "syncs its disk slowly"),
+    _pattern(Kind.HINT, "slow fdatasync", rf"slow fdatasync(?:{_GAP} took={_DURATION})?", "syncs its disk slowly"),
     _pattern(Kind.HINT, "wal: sync duration of", rf"sync duration of {_DURATION}", "syncs its disk slowly"),
     _pattern(Kind.HINT, "database space exceeded", "", "reports that etcd's database exceeds its quota"),
     _pattern(Kind.HINT, "eartbeat timeout reached", "", "misses its leader's heartbeats"),
@@ -199,29 +219,42 @@ PATTERNS = (
     _pattern(Kind.HINT, "repaired WAL", "", "repairs its write-ahead log, whose last write was incomplete"),
     _pattern(Kind.HINT, "cluster ID mismatch", "", "has a peer with another cluster id"),
     _pattern(Kind.HINT, "permanently removed from the cluster", "", "reports that a member was removed from the cluster"),
+    _pattern(Kind.SOME_LEASE, "uccessfully ", "uccessfully (?:acquired|renewed) lease"),
+    _pattern(Kind.SOME_LEASE, "ailed to renew lease", "ailed to renew lease(?!:)"),  # With a colon, it is a lease of Vault.
+    _pattern(
+        Kind.SOME_LEASE, "leaderelection.go:", r'leaderelection\.go:\d{1,5}\] "?(?i:successfully|failed to)(?: \w{0,8})? ?$'
+    ),
+    _pattern(Kind.SOME_TERM, " became ", " became leader at term"),
+    _pattern(Kind.SOME_TERM, "raft.node: ", r"raft\.node: \w{1,16} (?:elected|changed) leader"),
 )
-_KEYWORDS = tuple({each.keyword.encode(): None for each in PATTERNS})
+_KEYWORDS = tuple({each.keyword: None for each in PATTERNS})
+# In JSON, journalctl prints a message with colour codes as an array of bytes, which hides its keywords.
+_ENCODED = (*[each.encode() for each in _KEYWORDS], b'"MESSAGE":[', b'"MESSAGE": [', b'"MESSAGE" : [')
 _DIGITS = b"0123456789abcdef"
 
 
-def lines_with_keywords(block: bytes) -> Iterator[tuple[int, int]]:
-    """Where the lines begin and end that may match a pattern. Searching a block is much faster than looking at each line."""
-    spans = set()
+def find_keywords(block: bytes) -> set[int]:
+    """Return where the lines begin that may match a pattern. Searching a block is much faster than looking at each line."""
+    begins = set()
     # Without times and ids most lines repeat, so little text remains to tell which keywords are absent.
     distinct = b"\n".join({*block.translate(None, _DIGITS).split(b"\n")})
-    for keyword in (each for each in _KEYWORDS if each.translate(None, _DIGITS) in distinct):
+    for keyword in (each for each in _ENCODED if each.translate(None, _DIGITS) in distinct):
         at = block.find(keyword)
         while at >= 0:
+            begins.add(block.rfind(b"\n", 0, at) + 1)
             end = block.find(b"\n", at)
-            end = len(block) if end < 0 else end
-            spans.add((block.rfind(b"\n", 0, at) + 1, end))
-            at = block.find(keyword, end)
-    return iter(sorted(spans))
+            at = block.find(keyword, end) if end >= 0 else end
+    return begins
 
 
-def matched(text: str) -> tuple[Pattern, dict[str, str | None]] | None:
-    """The pattern of a message, with its groups."""
+def has_keyword(text: str) -> bool:
+    """Whether a text may match a pattern."""
+    return any(map(text.__contains__, _KEYWORDS))
+
+
+def find_message(text: str) -> Found | None:
+    """Return the first pattern that matches anywhere in a text."""
     for pattern in PATTERNS:
         if pattern.keyword in text and (found := re.search(pattern.expression, text)):
-            return pattern, found.groupdict()
+            return Found(pattern, found.groupdict(), text, found.start() or text.find(pattern.keyword))
     return None

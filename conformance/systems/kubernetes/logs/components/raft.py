@@ -3,35 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from kubeproof.conformance.run.format import Violation
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster, Process
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
-
-ELECTION_SAFETY, ONE_VOTE, MONOTONE_TERM, DURABLE = "election_safety", "one_vote_per_term", "monotone_term", "durable_state"
-UP_TO_DATE, SAME_HASH = "vote_up_to_date", "same_hash"
-
-
-@dataclass(slots=True)
-class Outcomes:
-    """`checked` are the properties that could have failed. `obstacles` say why one does not hold although none has.
-
-    `doubts` say why one may be violated, which makes the whole verdict `unknown`.
-    """
-
-    checked: set[str] = field(default_factory=set)
-    obstacles: dict[str, str] = field(default_factory=dict)
-    doubts: dict[str, str] = field(default_factory=dict)
-    violations: list[tuple[Entry, Violation]] = field(default_factory=list)
-
-    def violated(self, id_: str, reason: str, *lines: tuple[Entry, str]) -> None:
-        """Note a violation, which the last of the lines completes."""
-        self.checked.add(id_)
-        evidence = [entry.evidence(what) for entry, what in (lines[-1], *lines[:-1])]
-        self.violations.append((lines[-1][0], Violation(id_, reason, evidence)))
+from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import (
+    DURABLE,
+    ELECTION_SAFETY,
+    MONOTONE_TERM,
+    ONE_VOTE,
+    UP_TO_DATE,
+    Outcomes,
+)
 
 
 class Witness(NamedTuple):
@@ -73,6 +57,10 @@ def check_strangers(clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
             continue
         for witness in witnesses(cluster):
             other, earlier = first.setdefault((cluster.logger, witness.term), (cluster, witness))
+            is_repeated = earlier.member == witness.member and witness.entry.kind is Kind.WINS
+            if is_repeated and witness.entry.log is earlier.entry.log and witness.entry.time != earlier.entry.time:
+                why = f"{witness.entry.log.path} has two wins of term {witness.term}, but does not tell its servers apart"
+                outcomes.doubts.setdefault(ELECTION_SAFETY, why)
             if other.id != cluster.id and not (other.is_configured and cluster.is_configured):
                 both = f"{other.name(earlier.leader)} and {cluster.name(witness.leader)} both win term {witness.term}"
                 why = f"{both}, but may be in two clusters: add their logs from the start, or check each cluster alone"

@@ -10,16 +10,9 @@ from kubeproof.conformance.systems.kubernetes.logs.components.leases import Beli
 from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import FAILED, Kind
 from kubeproof.conformance.systems.kubernetes.logs.components.raft import witnesses
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import (
-    Band,
-    Timeline,
-    Weight,
-    describe_repeats,
-    lasting,
-    mark_of,
-    short_lease,
-    split_runs,
-)
+from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, mark_of
+from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting, short_lease
 
 PAUSE_S = 600.0
 """Attempts with a longer pause between them belong to two outages."""

@@ -9,13 +9,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_ONCE_S, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.components.temporary import find_temporary
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import (
-    Timeline,
-    Weight,
-    describe_repeats,
-    mark_of,
-    split_runs,
-)
+from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
 
 CRASH_LOOP_S = 600.0
 """Equal failures with shorter pauses get one sentence. The kubelet waits up to five minutes before a restart."""

@@ -10,7 +10,8 @@ from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_
 from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.components.raft import Witness, witnesses
-from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, lasting, mark_of
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, mark_of
+from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting
 
 LATE_S = 1.5
 """A leader that steps down so long after its successor was elected did not hear of it in time. Some logs have whole seconds."""

@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
 from enum import IntEnum
 from math import isfinite
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, is_plausible
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.components.times import is_plausible
 
 SENTENCES = 20
 IN_A_LANE = 1000
-"""So many bands, and so many marks, are kept of one lane: the latest."""
+"""Each lane keeps its latest 1,000 bands and marks."""
 
 Place = tuple[str, int]
 """A file and a line."""
@@ -97,27 +97,3 @@ def _json(item: Mark | Band) -> dict[str, Any]:
 def mark_of(entry: Entry, weight: Weight, what: str) -> Mark:
     """The mark of a line."""
     return Mark(entry.time, weight, what, (entry.log.path, entry.line))
-
-
-def split_runs(entries: Sequence[Entry], pause_s: float) -> Iterator[Sequence[Entry]]:
-    """Split entries wherever the time between two is longer than the pause."""
-    first = 0
-    for index, entry in enumerate(entries):
-        if index + 1 == len(entries) or entries[index + 1].time - entry.time > pause_s:
-            yield entries[first : index + 1]
-            first = index + 1
-
-
-def describe_repeats(run: Sequence[Entry]) -> str:
-    """Say how often a line is repeated, and for how long."""
-    return f"{len(run):,} times in {lasting(run[-1].time - run[0].time)}"
-
-
-def short_lease(lease: str) -> str:
-    """A Lease in a sentence."""
-    return lease.removeprefix("kube-system/")
-
-
-def lasting(seconds: float) -> str:
-    """A duration in a sentence."""
-    return f"{seconds:.2f} s" if seconds < 1 else f"{seconds:.1f} s" if seconds < 600 else f"{seconds / 60:,.0f} min"

@@ -66,3 +66,21 @@ def test_two_leaders_that_may_be_in_one_cluster_are_unknown(tmp_path):
 def test_failed_elections_are_in_the_timeline(tmp_path):
     campaigns = [(40 + 2 * number, f"a became candidate at term {4 + number}") for number in range(4)]
     assert "cp-a campaigns 4 times in 6.0 s and is still without a leader" in str(saved(tmp_path, cluster(a=campaigns)).details)
+
+
+@pytest.mark.parametrize("later", [wins(90, "a", 5), wins(90, "a", 5)[1:2], wins(90, "a", 5)[2:]])
+def test_elections_after_a_temporary_etcd_count_without_the_members_start(tmp_path, later):
+    restart = [(40, "Starting temporary etcd"), *FORCED, *later]
+    result = saved(tmp_path, cluster(a=restart, b=[*OTHER_LEADER, *wins(91, "b", 5)]))
+    assert [each["message"] for each in result.details["violations"]] == ["cp-a and cp-b are both leader of term 5"]
+
+
+def test_the_win_of_a_temporary_etcd_stays_its_own_in_an_excerpt(tmp_path):
+    restart = [(40, "Starting temporary etcd"), *FORCED[:-1], *follows(51, "a", "b", 4)]
+    assert saved(tmp_path, cluster(a=restart, b=OTHER_LEADER)).verdict is Verdict.HOLDS
+
+
+def test_a_late_win_may_be_the_members(tmp_path):
+    result = saved(tmp_path, cluster(a=[(40, "Starting temporary etcd"), *wins(400, "a", 4)], b=wins(401, "b", 4)))
+    assert result.verdict is Verdict.UNKNOWN
+    assert "of a temporary etcd or of its member" in result.message

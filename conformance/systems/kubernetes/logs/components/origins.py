@@ -1,0 +1,73 @@
+"""Finds the process that has written a line, in the labels and words that collectors put around it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.components.fields import Fields, find_layout
+
+LEVELS = "trace|debug|debu|info|notice|warn|warning|error|erro|fatal|fata|panic|critical|unknown"
+
+_LABEL = re.compile(r"""(?<![\w.@/-])"?([\w.@/-]{1,128})(?:=|": ?|"=>)(?:"([^"]{0,512})"|([^\s,;"}]{0,512}))""")
+_NOT_A_NAME = re.compile(rf"(?i)(?:{LEVELS}|stdout|stderr|[a-z]|[ap]m|events|data|fields)")
+_NAME = re.compile(r"[^\W\d_]|^\d{1,3}(?:\.\d{1,3}){3}$")
+_WORD = re.compile(r"""[^\s|,;:"'`\[\](){}<>]+""")
+_PID = re.compile(r"(?<=\w)\[(\d{1,10})\]:")
+_FILE = re.compile(r"([^\s:\[{\"]{1,1024}?(?:/[^\s:/]{1,255}?|\.(?:log|txt|json|gz)[\w.]{0,32}))(?::\d{1,12}:|-\d{1,12}-|:)")
+"""What `grep -r` puts before a line, or before one of its context."""
+
+
+class Origin(NamedTuple):
+    """`name` tells the processes of one file apart, and `pid` their restarts. `file` is the one from which a line was copied."""
+
+    name: str = ""
+    file: str = ""
+    pid: str = ""
+
+    def within(self, outer: Origin) -> Origin:
+        """Add what an envelope says."""
+        name = _join([*outer.name.split("/"), *self.name.split("/")]) if outer.name and self.name else outer.name or self.name
+        return Origin(name, self.file or outer.file, self.pid or outer.pid)
+
+
+def split_file(line: str) -> tuple[str, str]:
+    """Return the path with which a line starts, if it does, and the rest of the line."""
+    found = _FILE.match(line)
+    return (found[1], line[found.end() :]) if found else ("", line)
+
+
+def read_labels(fields: Fields) -> Origin:
+    """A pod names a process. Without one, a machine and a program do."""
+    layout = find_layout(tuple(fields))
+    if not any(layout[2:]):
+        return Origin()
+    pod, container, host, program, file, pid = (_find_first(fields, paths) for paths in layout[2:])
+    if pod:
+        return Origin(_join([pod, container]), pid=pid)
+    is_path = file.startswith("/") and ".go:" not in file  # Loggers call their place in the code `source`, too.
+    return Origin(_join([host, container or program]), file if is_path else "", pid)
+
+
+def read_words(header: str) -> Origin:
+    """Read a header without its times. A word names the process unless it changes from line to line, as numbers and levels do."""
+    labels = {name: quoted or plain for name, quoted, plain in _LABEL.findall(header)}
+    labelled = read_labels(labels)
+    # logcli prints only the labels in which its streams differ, whatever their names are.
+    words = [] if labelled.name or labelled.file else [*labels.values()]
+    words += _WORD.findall(_LABEL.sub(" ", header.replace("[pod/", "[")))
+    names = [word for word in words if _NAME.search(word) and not _NOT_A_NAME.fullmatch(word)]
+    pid = _PID.search(header)
+    return labelled.within(Origin(_join(part for name in names for part in name.split("/")), pid=pid[1] if pid else ""))
+
+
+def _find_first(fields: Fields, paths: Iterable[str]) -> str:
+    values = (str(fields[path]) for path in paths if fields[path])
+    return next((value for value in values if " " not in value), "")
+
+
+def _join(parts: Iterable[str]) -> str:
+    """A container or a node adds nothing to the name of a pod that has it."""
+    distinct = [*dict.fromkeys(filter(None, parts))]
+    return "/".join(part for part in distinct if not any(f"-{part}-" in f"-{other}-" for other in distinct if other != part))

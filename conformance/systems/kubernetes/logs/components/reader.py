@@ -1,0 +1,133 @@
+"""Reads the entries of ordinary logs, and notes the messages that cannot become one."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.components.dates import complete_dates
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_ONCE_S, Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.components.headers import Message, read_line, read_record
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import Found, Kind
+from kubeproof.conformance.systems.kubernetes.logs.components.names import name_logs
+from kubeproof.conformance.systems.kubernetes.logs.components.origins import Origin
+from kubeproof.conformance.systems.kubernetes.logs.components.records import find_records
+from kubeproof.conformance.systems.kubernetes.logs.components.times import Time
+
+BURST_S = 10.0
+"""Equal hints within so many seconds of a first one are only counted."""
+NEAR_LINES = 3
+"""A panic of Go's runtime gets the time of a line that is at most so far before it."""
+
+_REPEATED = (Kind.HINT, Kind.UNREACHABLE, Kind.CORRUPT)
+_FAILURES = (Kind.CRASHES, Kind.LOG_LOST, Kind.DAMAGED)
+_UNCLEAR = (Kind.SOME_LEASE, Kind.SOME_TERM)
+_LOGGER = re.compile(r"(?<![\w.])([\w.]{0,64}raft): ")
+
+
+class Unplaced(NamedTuple):
+    """A message that lacks its time, or else the Lease, the member or the term that it is about."""
+
+    path: str
+    line: int
+    has_time: bool
+
+
+def has_entries(block: bytes) -> bool:
+    """Whether some lines have a message about leaders."""
+    logs = ComponentLogs()
+    logs.read("", [block])
+    return bool(logs.paths)
+
+
+class ComponentLogs:
+    """Takes files. `count` is that of their entries, and `skipped` of the messages that are none."""
+
+    def __init__(self) -> None:
+        self.count = self.skipped = 0
+        self.paths: set[str] = set()
+        """The files that have a message about leaders."""
+        self.unplaced: dict[Kind, Unplaced] = {}
+        """The first skipped message of each kind."""
+        self._logs: dict[tuple[str, str, str], Log] = {}
+
+    def read(self, path: str, blocks: Iterable[bytes]) -> None:
+        """Read a file, whose blocks end with a line."""
+        heading = Origin()
+        dated_line = 0
+        dated: Time | None = None
+        for line, record in find_records(blocks):
+            for found, time, origin in read_line(record) if isinstance(record, str) else read_record(record):
+                if found and found.pattern.kind is Kind.HEADING:
+                    heading = Origin(file=found.groups["other"] or "")
+                    continue
+                if time is not None:
+                    dated_line = line
+                    dated = time
+                elif found and found.pattern.kind in _FAILURES and line - dated_line <= NEAR_LINES:
+                    time = dated
+                self._add(path, line, Message(found, time, origin.within(heading) if heading.file else origin))
+
+    def _add(self, path: str, line: int, message: Message) -> None:
+        found, time, origin = message
+        if found:
+            self.paths.add(path)
+        if found and (time is None or found.pattern.kind in _UNCLEAR):
+            self.skipped += 1
+            self.unplaced.setdefault(found.pattern.kind, Unplaced(path, line, time is not None))
+        elif time is not None:
+            key = path, origin.file, origin.name
+            log = self._logs.get(key) or self._logs.setdefault(key, Log(path, origin))
+            if time.has_zone and time.ahead_s is not None and (not log.zones or log.zones[-1].ahead_s != time.ahead_s):
+                log.zones.append(time)
+            if found:
+                self.count += 1
+                _append(log, _make_entry(log, line, found, time, origin.pid))
+
+    def finished(self, near: float | None) -> list[Log]:
+        """All logs. Times without a year get that which puts them closest to the other lines, or to `near`."""
+        logs = [log for log in self._logs.values() if log.entries]
+        complete_dates(logs, near)
+        name_logs(logs)
+        for log in logs:
+            _name_servers(log)
+        return logs
+
+
+def _make_entry(log: Log, line: int, found: Found, time: Time, pid: str) -> Entry:
+    pattern, groups = found.pattern, found.groups
+    term = groups.get("term")
+    other = groups.get("other") or ""
+    hint = pattern.hint
+    if pattern.kind in (Kind.ENTERS, Kind.WINS):
+        logger = _LOGGER.search(found.text)
+        hint = logger[1] if logger else "raft"
+        other = other.lower()
+    entry = Entry(log, line, pattern.kind, *time, pid, groups.get("member") or "", int(term) if term else None, other, hint)
+    if groups.get("last_term"):
+        entry.last = tuple(int(each) for name in ("last_term", "last_index") if (each := groups.get(name)))
+        entry.offered = tuple(int(each) for name in ("offered_term", "offered_index") if (each := groups.get(name)))
+        entry.commit = int(groups.get("commit") or 0)
+    return entry
+
+
+def _append(log: Log, entry: Entry) -> None:
+    if entry.kind is Kind.WORKS and log.entries and (log.entries[-1].kind, log.entries[-1].pid) == (Kind.WORKS, entry.pid):
+        entry = max(log.entries.pop(), entry, key=lambda each: each.time)  # Only the latest work of a process matters.
+    if entry.kind in _REPEATED:
+        key = entry.hint, "" if entry.hint else entry.other
+        first = log.bursts.get(key)
+        if first is not None and abs(entry.time - first.time) < (BURST_S if entry.hint else AT_ONCE_S):
+            first.count += 1
+            return
+        log.bursts[key] = entry
+    log.entries.append(entry)
+
+
+def _name_servers(log: Log) -> None:
+    """A log of hashicorp/raft without its server's address, as all in JSON are, stands for that server."""
+    entries = [entry for entry in log.entries if entry.kind in (Kind.ENTERS, Kind.WINS)]
+    if not any(entry.member for entry in entries):
+        for entry in entries:
+            entry.member = log.name

@@ -1,0 +1,37 @@
+"""A message about leaders that was recognised and could not be placed may be the one that shows a violation."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import (
+    DURABLE,
+    ELECTION_SAFETY,
+    MONOTONE_TERM,
+    ONE_VOTE,
+    SAME_HASH,
+    Outcomes,
+)
+from kubeproof.conformance.systems.kubernetes.logs.components.reader import Unplaced
+from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
+
+NO_TIMES = "save the log with kubectl logs --timestamps, or journalctl -o short-iso"
+
+_PROPERTIES = {
+    **dict.fromkeys((Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.SOME_LEASE), ONE_LEADER),
+    **dict.fromkeys((Kind.ROLE, Kind.KNOWS, Kind.LOSES, Kind.ENTERS, Kind.WINS, Kind.SOME_TERM), ELECTION_SAFETY),
+    **dict.fromkeys((Kind.LOG_LOST, Kind.DAMAGED), DURABLE),
+    Kind.START: MONOTONE_TERM,
+    Kind.VOTE: ONE_VOTE,
+    Kind.CORRUPT: SAME_HASH,
+}
+_LACKING = {Kind.SOME_LEASE: "does not name its Lease", Kind.SOME_TERM: "does not name its member and term"}
+
+
+def doubt_unplaced(unplaced: Mapping[Kind, Unplaced], outcomes: Outcomes) -> None:
+    """Put each property in doubt that such a message is about."""
+    for kind, (path, line, has_time) in unplaced.items():
+        if kind in _PROPERTIES:
+            problem = f"{_LACKING[kind]}: save whole lines with all fields" if has_time else f"has no time: {NO_TIMES}"
+            outcomes.doubts.setdefault(_PROPERTIES[kind], f"{path}:{line} could not be checked, since it {problem}")

@@ -1,0 +1,22 @@
+"""Lines that are repeated, and get one sentence together."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting
+
+
+def split_runs(entries: Sequence[Entry], pause_s: float) -> Iterator[Sequence[Entry]]:
+    """Split entries wherever the time between two is longer than the pause."""
+    first = 0
+    for index, entry in enumerate(entries):
+        if index + 1 == len(entries) or entries[index + 1].time - entry.time > pause_s:
+            yield entries[first : index + 1]
+            first = index + 1
+
+
+def describe_repeats(run: Sequence[Entry]) -> str:
+    """Say how often a line is repeated, and for how long."""
+    return f"{len(run):,} times in {lasting(run[-1].time - run[0].time)}"

@@ -1,0 +1,267 @@
+"""Ordinary logs as people paste them: the message is found anywhere, then its time, then its process."""
+
+from __future__ import annotations
+
+import json
+import re
+from datetime import UTC, datetime, timedelta
+
+import pytest
+
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import PATTERNS
+from tests.conformance.systems.kubernetes.logs.collectors import COLLECTORS, TOKYO, iso
+from tests.conformance.systems.kubernetes.logs.test_components import (
+    ACQUIRES,
+    ATTEMPTS,
+    FAILS,
+    cluster,
+    etcd_3_4,
+    klog,
+    klog_json,
+    violated,
+    wins,
+    zap,
+)
+
+BEGIN = datetime(2025, 12, 22, 18, 30, tzinfo=UTC)
+TWO_LEADERS = r"\S*cp-a.* believes that it holds Lease kube-system/kcm for at least 15.0 s after .*cp-b"
+
+
+def at(second):
+    return BEGIN + timedelta(seconds=second)
+
+
+def rows(logs, logger):
+    return sorted(
+        ((at(second), pod, logger(at(second), text)) for pod, own in logs.items() for second, text in own), key=lambda row: row[0]
+    )
+
+
+def handover(end=55):
+    return {"cp-a": [(0, ATTEMPTS), (1, ACQUIRES), (end, FAILS)], "cp-b": [(2, ATTEMPTS), (40, ACQUIRES)]}
+
+
+def text(lines, logger=klog):
+    return "".join(logger(at(second), line) + "\n" for second, line in lines)
+
+
+def check(folder, files):
+    """Check files beside a sound cluster of etcd, which would hold if they were not understood."""
+    for name, content in ({f"etcd-{name}.log": text(own, zap) for name, own in cluster().items()} | files).items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_bytes(content if isinstance(content, bytes) else content.encode())
+    return check_file(str(folder), None, Limits())
+
+
+def sentences(result):
+    return {each["what"]: each["time"] - BEGIN.timestamp() for each in result.details["incident"]["sentences"]}
+
+
+def split_lock(line):
+    message, _, lock = line.partition(" kube-system/")
+    return message.capitalize(), f"kube-system/{lock.rstrip('.').removesuffix(': timeout')}"
+
+
+LOGGERS = {
+    "klog": klog,
+    "klog as JSON": klog_json,
+    "klog with fields": lambda time, line: klog(time, '"{}" lock="{}"'.format(*split_lock(line))),
+    "zap's console": lambda time, line: '{}\tINFO\tsetup\t{}\t{{"lock": "{}"}}'.format(iso(time), *split_lock(line)),
+    "zap's console with numbers": lambda time, line: f"{time.timestamp():.10e}\tINFO\t{line}",
+    "logrus": lambda time, line: f'time="{time:%Y-%m-%dT%H:%M:%SZ}" level=info msg="{line}" subsys=klog',
+    "logfmt": lambda time, line: 'level=info msg="{}" lock={} ts={}'.format(*split_lock(line), iso(time)),
+    "slog as JSON": lambda time, line: json.dumps({"time": iso(time), "level": "INFO", "message": line}),
+}
+COMMON = ("klog", "klog as JSON")
+
+
+@pytest.mark.parametrize("collector", COLLECTORS)
+@pytest.mark.parametrize("logger", [pytest.param(name, marks=() if name in COMMON else pytest.mark.slow) for name in LOGGERS])
+def test_two_leaders_are_found_in_every_form(tmp_path, collector, logger):
+    result = check(tmp_path, {"all": COLLECTORS[collector](rows(handover(), LOGGERS[logger]))})
+    assert re.match(TWO_LEADERS, result.message)
+    assert [time for what, time in sentences(result).items() if "does not give up" in what] == [55]
+
+
+@pytest.mark.parametrize("collector", COLLECTORS)
+def test_a_sound_handover_holds_in_every_form(tmp_path, collector):
+    result = check(tmp_path, {"all": COLLECTORS[collector](rows(handover(25), klog))})
+    assert (result.verdict, result.details["properties"]["one_active_leader"]) == (Verdict.HOLDS, "holds")
+
+
+@pytest.mark.parametrize("collector", COLLECTORS)
+@pytest.mark.parametrize("logger", [zap, pytest.param(etcd_3_4, marks=pytest.mark.slow)])
+def test_two_leaders_of_etcd_are_found_in_every_form(tmp_path, collector, logger):
+    (tmp_path / "all").write_text(COLLECTORS[collector](rows(cluster(wins(40, "a", 4), wins(41, "b", 4)), logger)))
+    assert re.fullmatch(
+        r"\S*cp-a\S* and \S*cp-b\S* are both leader of term 4", check_file(str(tmp_path / "all"), None, Limits()).message
+    )
+
+
+@pytest.mark.parametrize("logger", LOGGERS)
+def test_each_logger_alone(tmp_path, logger):
+    result = check(tmp_path, {f"{pod}.log": text(own, LOGGERS[logger]) for pod, own in handover().items()})
+    assert re.match(TWO_LEADERS, result.message)
+
+
+@pytest.mark.parametrize(
+    ("path", "name"),
+    [
+        ("{}/scheduler.log", "{}/scheduler"),
+        ("{}/var/log/scheduler.log.1", "{}/scheduler"),
+        ("namespaces/ns/pods/scheduler-{}/scheduler/scheduler/logs/current.log", "scheduler-{}"),
+        ("kube-system_scheduler-{}_0a1b/scheduler/3.log.20251222-183000", "scheduler-{}"),
+        ("kube-system_{}_0a1b/manager/0.log", "{}/manager"),
+        ("kube-system/{}/logs.txt", "{}"),
+        ("{}-10.0.0.1.log.2", "{}-10.0.0.1"),
+    ],
+)
+def test_names_tell_processes_apart(tmp_path, path, name):
+    result = check(tmp_path, {path.format(pod): text(own) for pod, own in handover().items()})
+    assert re.match(f"{name.format('cp-a')} believes .* after {name.format('cp-b')} has", result.message)
+
+
+def test_machines_that_call_themselves_alike_are_told_apart(tmp_path):
+    journal = COLLECTORS["journalctl -o short-iso"]
+    result = check(tmp_path, {f"{pod}.log": journal(rows({"localhost": own}, klog)) for pod, own in handover().items()})
+    assert re.match(TWO_LEADERS, result.message)
+
+
+@pytest.mark.parametrize("form", ["h={}/m=00/PT1H.json", "scheduler.json.{}"])
+def test_a_process_goes_on_in_its_next_file(tmp_path, form):
+    lines = rows(handover(), klog)
+    result = check(tmp_path, {form.format(18): COLLECTORS["AKS"](lines[:-1]), form.format(19): COLLECTORS["AKS"](lines[-1:])})
+    assert re.match(TWO_LEADERS, result.message)
+
+
+@pytest.mark.parametrize(
+    "damage",
+    [
+        lambda log: log + "\0" * 300,
+        lambda log: "\0" * 600_000 + log,
+        lambda log: log.replace("\n", "\nI1222 18:30" + "\0" * 99),
+        lambda log: log.replace("\n", "\r"),
+        lambda log: log.replace("\n", "\r\n").encode("utf-16"),
+        lambda log: log.encode("utf-16-le"),
+        lambda log: log.encode("utf-8-sig"),
+        lambda log: log.replace("\n", " " + "x" * 20_000 + "\n"),
+    ],
+)
+def test_zeros_encodings_and_long_lines(tmp_path, damage):
+    result = check(tmp_path, {f"{pod}/scheduler.log": damage(text(own)) for pod, own in handover().items()})
+    assert re.match(TWO_LEADERS, result.message)
+
+
+def test_a_file_is_read_from_its_title_on(tmp_path):
+    filler = [(at(0), "cp-a", "x" * 1000)] * 600
+    (tmp_path / "all").write_text(COLLECTORS["Datadog as CSV"]([*rows(handover(), klog), *filler]))
+    assert re.match(TWO_LEADERS, check_file(str(tmp_path / "all"), None, Limits()).message)
+
+
+@pytest.mark.parametrize(
+    ("files", "why"),
+    [
+        ({"a.log": f"{FAILS}\n"}, r"a\.log:1 could not be checked, since it has no time"),
+        ({"a.log": "\nb became leader at term 2\n"}, r"a\.log:2 could not be checked, since it has no time"),
+        ({"a.log": "walpb: crc mismatch\n"}, "has no time"),
+        ({"a.log": text([(1, "Successfully acquired lease")])}, "does not name its Lease"),
+        ({"a.log": text([(1, "successfully\n  acquired lease kube-system/kcm")])}, "does not name its Lease"),
+        ({"a.log": text([(1, "*** became leader at term 2")])}, "does not name its member"),
+        ({"a.txt": "".join(f"{iso(time)}\t{line}\n" for time, _, line in rows(handover(), klog))}, "of either process"),
+        ({"a.log": text([(55, FAILS)]), "b.log": text([(40, ACQUIRES)])}, "does not say since when"),
+        ({f"{pod}.log": text(own) for pod, own in handover(3000).items()}, "two time zones"),
+        (
+            {"a.log.1": text([(1, ACQUIRES)], zap), "a.log": text([(3000, FAILS)], zap), "b": text([(9, ACQUIRES)], zap)},
+            "between",
+        ),
+    ],
+)
+def test_what_cannot_be_placed_rules_out_holds(tmp_path, files, why):
+    result = check(tmp_path, files)
+    assert result.verdict is Verdict.UNKNOWN
+    assert re.search(why, result.message)
+
+
+@pytest.mark.parametrize("line", ["slow fdatasync", "expiration: failed to renew lease: lease_id=pki/issue/web"])
+def test_other_lines_without_a_time_do_not(tmp_path, line):
+    assert check(tmp_path, {"a.log": f"{line}\n"}).verdict is Verdict.HOLDS
+
+
+def test_lost_audit_events_get_a_note(tmp_path):
+    lost = text([(9, "Error in audit plugin 'webhook' affecting 1 audit events: timeout")])
+    result = check(tmp_path, {"api.log": f'{lost}Impacted events:\n{iso(at(8))} AUDIT: id="7" stage="ResponseComplete"\n'})
+    assert (result.verdict, result.message) == (Verdict.HOLDS, "api loses audit events, since its audit backend fails")
+
+
+def test_a_recorded_event_in_json_is_no_watch(tmp_path):
+    event = json.dumps({"ts": 1, "msg": "Event occurred", "object": {"name": "kcm"}, "type": "Normal"})
+    result = check(tmp_path, {f"{pod}.log": f"{event}\n{text(own, klog_json)}" for pod, own in handover().items()})
+    assert re.match(TWO_LEADERS, result.message)
+
+
+def elect_in_json(second, term):
+    messages = [("entering candidate state", {"node": {}, "term": term}), ("election won", {"term": term})]
+    records = [{"@message": message, "@module": "nomad.raft", "@timestamp": iso(at(second)), **own} for message, own in messages]
+    return "".join(f"{json.dumps(record)}\n" for record in records)
+
+
+@pytest.mark.parametrize(
+    ("files", "verdict"),
+    [
+        ({"a": elect_in_json(1, 2), "b": elect_in_json(9, 3)}, Verdict.HOLDS),
+        ({"a": elect_in_json(1, 2), "b": elect_in_json(9, 2)}, Verdict.VIOLATED),
+        ({"all": elect_in_json(1, 2) + elect_in_json(9, 2)}, Verdict.UNKNOWN),
+    ],
+)
+def test_hashicorp_raft_in_json_names_no_server(tmp_path, files, verdict):
+    assert check(tmp_path, files).verdict is verdict
+
+
+def local_klog(time, line):
+    return klog(time.astimezone(TOKYO), line)
+
+
+WITH_ZONE = f'time="{at(0).astimezone(TOKYO).isoformat()}" level=info msg="Starting k3s"\n'
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"cp-a.log": WITH_ZONE + text(handover()["cp-a"], local_klog), "cp-b.log": text(handover()["cp-b"], local_klog)},
+        {"cp-a.log": WITH_ZONE + text(handover()["cp-a"], local_klog), "cp-b.log": text(handover()["cp-b"])},
+        {"all": COLLECTORS["aws logs tail"](rows(handover(), local_klog))},
+        {"all": COLLECTORS["journalctl -o short-full"](rows(handover(), klog))},
+    ],
+    ids=["of another log", "beside a container", "of a collector", "of the reader of a journal"],
+)
+def test_times_are_in_one_zone(tmp_path, files):
+    result = check(tmp_path, files)
+    assert re.match(TWO_LEADERS, result.message)
+    assert [time for what, time in sentences(result).items() if "does not give up" in what] == [55]
+
+
+def test_a_panic_has_the_time_of_the_line_before(tmp_path):
+    result = check(tmp_path, {"etcd.log": text([(50, "starting")]) + "panic: tocommit(9) is out of range [lastIndex(3)]\n"})
+    assert violated(result) == ["durable_state"]
+    assert sentences(result)["etcd has lost entries that it had acknowledged"] == 50
+
+
+def test_no_pattern_looks_ahead_without_a_bound():
+    """Such a pattern takes quadratic time on a line that repeats its beginning. At its end, it cannot fail."""
+    assert [each.expression for each in PATTERNS if re.search(r"(?<!\\)(?:\.|\[\^[^\]]+\])[*+](?!\)$)", each.expression)] == []
+
+
+def test_the_time_limit_stops_the_search_for_a_log(tmp_path):
+    class Expiring(Limits):
+        calls = 0
+
+        def check(self):
+            self.calls += 1
+            if self.calls > 3:
+                Limits(time_limit_s=0).check()
+
+    (tmp_path / "a.log").write_text("nothing\n" * 200_000)
+    assert check_file(str(tmp_path), None, Expiring()).verdict is Verdict.UNKNOWN
