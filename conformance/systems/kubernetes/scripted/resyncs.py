@@ -44,6 +44,7 @@ SLACK_S = 1.5
 PASSES = 3
 """A pass that only sets a timer is followed by the next, up to this number."""
 POLLING = (
+    "generic-garbage-collector",  # it requeues an object whose owner no informer has observed (attemptToDeleteWorker)
     "horizontal-pod-autoscaler",  # --horizontal-pod-autoscaler-sync-period: metrics have no watch
     "persistent-volume-binder",  # --pvclaimbinder-sync-period: a new volume or class does not wake a pending claim
     "pods",  # the kubelet polls its containers (pkg/kubelet/pleg)

@@ -19,11 +19,13 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts import (
     kubelets,
     nodes,
     ownership,
+    queueing,
     readiness,
     replica_sets,
     restrictions,
     scheduler,
     volumes,
+    wakeups,
     workload_walks,
 )
 
@@ -31,6 +33,7 @@ MODULES = (
     *(api, collisions, restrictions, guards, extensions),
     *(replica_sets, autoscalers, deployments, identities, jobs, workload_walks),
     *(readiness, ownership, nodes, kubelets, volumes, cloud, scheduler, churn),
+    *(wakeups, queueing),
 )
 
 

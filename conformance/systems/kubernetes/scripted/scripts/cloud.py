@@ -64,7 +64,9 @@ from kubeproof.impl.cloud.resources import Disk, Instance, Route
 UNINITIALIZED = {"key": cloud.UNINITIALIZED, "value": "true", "effect": "NoSchedule"}
 
 
-def _cloud_has(sentence: str, **resources: object) -> Change:
+def cloud_has(sentence: str, **resources: object) -> Change:
+    """Return the change after which the cloud has these resources."""
+
     def apply(history: History) -> None:
         history.cloud.set(history.now, None, **resources)
 
@@ -97,7 +99,7 @@ def routes() -> Script:
     found = Route("10.0.2.0/24", "b", "old"), Route("192.168.0.0/24", "gateway", "foreign")
     setup = node("a", podCIDR="10.0.1.0/24"), Wait(10), node("c", podCIDR="10.0.3.0/24")
     actions = [
-        *(_cloud_has("an administrator replaces all routes", routes=found), node("b", podCIDR="10.0.2.0/24"), Wait(10)),
+        *(cloud_has("an administrator replaces all routes", routes=found), node("b", podCIDR="10.0.2.0/24"), Wait(10)),
         *(delete(NODES, "a"), Converge(20)),
     ]
     rules = cloud.routes_stay, cloud.available_networks_have_routes
@@ -110,7 +112,7 @@ def instances() -> Script:
     new = node("new", taints=[UNINITIALIZED])
     names = "running", "stopped", "gone", "ready"
     setup = (
-        _cloud_has("the cloud has two instances", instances=found),
+        cloud_has("the cloud has two instances", instances=found),
         new,
         *(node(name, providerID=f"demo://{name}") for name in names),
     )
@@ -130,7 +132,7 @@ def disks() -> Script:
         node("b"),
         volume("disk"),
         claim("data", volumeName="disk"),
-        _cloud_has("an administrator attaches a disk to another instance", disks=(Disk("taken", "c"),)),
+        cloud_has("an administrator attaches a disk to another instance", disks=(Disk("taken", "c"),)),
         *(volume("taken"), claim("taken", volumeName="taken")),
         pod("old", nodeName="a", volumes=uses("data")),
     )
@@ -246,7 +248,7 @@ def refused_routes() -> Script:
         Delay(["nodes"]),
         Fail("GET", "nodes"),
         node("b", podCIDR="10.0.2.0/24"),
-        *(_cloud_has("an administrator replaces all routes", routes=found), Wait(10), Converge(20)),
+        *(cloud_has("an administrator replaces all routes", routes=found), Wait(10), Converge(20)),
         _cloud_refuses("ListRoutes"),
         delete(NODES, "a"),
         node("c", podCIDR="10.0.1.0/24"),
@@ -266,13 +268,13 @@ def joining_instances() -> Script:
     joins = [node(name, {"example.com/pool": "x", ZONE: "stale"}, taints=[own, UNINITIALIZED]) for name in ("a", "b", "early")]
     fail = [report_node(name, "Unknown") for name in ("a", "b", "early", "renamed", "gone")]
     actions = [
-        _cloud_has("the cloud has two instances", instances=running),
+        cloud_has("the cloud has two instances", instances=running),
         _cloud_refuses("InstanceMetadata"),
         *joins,
         _cloud_refuses(),
         Converge(10),
         *(node("renamed", providerID="demo://renamed"), node("gone", providerID="demo://gone")),
-        _cloud_has("an instance stops, and another starts", instances=stopped),
+        cloud_has("an instance stops, and another starts", instances=stopped),
         _cloud_refuses("InstanceExists"),
         together(*fail),
         Wait(5),
@@ -295,7 +297,7 @@ def joining_instances() -> Script:
 def stranded_disks() -> Script:
     """Disks of each mode for one node are wanted elsewhere. Their nodes are unreachable, one of them later out of service."""
     modes = {"once": "ReadWriteOnce", "single": "ReadWriteOncePod", "own-tmp": "ReadWriteOnce", "other/once": "ReadWriteOnce"}
-    attached = _cloud_has("an administrator attaches a disk to another instance", disks=(Disk(*cloud.FOREIGN_DISK),))
+    attached = cloud_has("an administrator attaches a disk to another instance", disks=(Disk(*cloud.FOREIGN_DISK),))
     setup = [attached, ACCOUNT, namespace("other"), *map(node, "abc")]
     for name, mode in modes.items():
         disk = name.replace("/", "-")

@@ -81,7 +81,8 @@ EMPTIED = ownership.only_deleted_namespaces_are_emptied, ownership.pods_leave_na
 GADGETS = Resource("/apis/example.org/v1", "gadgets")
 
 
-def _definition(kind: str) -> Send:
+def definition(kind: str) -> Send:
+    """Return the creation of a custom kind that is established."""
     names = {"plural": f"{kind.lower()}s", "kind": kind}
     version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": {"type": "object"}}}
     spec = {"group": "example.org", "scope": "Namespaced", "names": names, "versions": [version]}
@@ -257,7 +258,7 @@ def collector_walk() -> Script:
         Fail("GET", "secrets"),
     )
     rules = *CONDUCT, *COLLECTED, ownership.owners_wait_for_dependents, ownership.deletions_propagate
-    return _collecting(rules, [_definition("Gadget")], *walk(50, (created, created, changed, changed, changed), faults))
+    return _collecting(rules, [definition("Gadget")], *walk(50, (created, created, changed, changed, changed), faults))
 
 
 def generations() -> Script:
@@ -267,7 +268,7 @@ def generations() -> Script:
         return create(GADGETS, name, apiVersion="example.org/v1", kind="Gadget", metadata=metadata)
 
     setup = [
-        *(_definition("Gadget"), *[create(SECRETS, name) for name in ("front", "back", "parent", "replaced", "former")]),
+        *(definition("Gadget"), *[create(SECRETS, name) for name in ("front", "back", "parent", "replaced", "former")]),
         create(SECRETS, "middle", metadata=_owners("front", blocks=True)),
         gadget("leaf", _owners("middle", blocks=True) | HOLD),
         create(SECRETS, "orphaning", metadata=_owners("back") | {"finalizers": ["orphan"]}),
@@ -278,7 +279,7 @@ def generations() -> Script:
     ]
     actions = [
         delete(SECRETS, "patient", propagationPolicy="Foreground"),
-        *(_definition("Gizmo"), delete(SECRETS, "front", propagationPolicy="Foreground"), delete(SECRETS, "back")),
+        *(definition("Gizmo"), delete(SECRETS, "front", propagationPolicy="Foreground"), delete(SECRETS, "back")),
         *(Fail("PATCH", "gadgets"), delete(SECRETS, "parent", propagationPolicy="Orphan"), Converge(5)),
         *(Delay(["secrets"]), delete(SECRETS, "replaced"), create(SECRETS, "replaced"), Fail("GET", "secrets")),
         *(create(CONFIG_MAPS, "young", metadata=_owners("replaced")), Fail(), Wait(2), Converge(5)),

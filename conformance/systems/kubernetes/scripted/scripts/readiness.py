@@ -60,7 +60,8 @@ def _running(names: str, metadata: Object | None = None) -> list[Send]:
     return [action for name in names for action in (pod(name, WEB, metadata, nodeName="a"), report(name))]
 
 
-def _addressed(name: str, labels: Object, address: str, metadata: Object | None = None) -> Send:
+def addressed(name: str, labels: Object, address: str, metadata: Object | None = None) -> Send:
+    """Return the creation of a pod that is ready at an address."""
     status = {"podIP": address, "podIPs": [{"ip": address}]}
     return together(pod(name, labels, metadata, nodeName="a"), patch(PODS, name, status=status), report(name))
 
@@ -111,10 +112,10 @@ def endpoints() -> Script:
         node("a", {ZONE: "one"}),
         create(SERVICES, "web", spec={"selector": WEB, "ports": ports}),
     ]
-    setup += [_addressed("p", WEB, "10.0.0.1"), _addressed("q", WEB, "10.0.0.2")]
-    setup += [_addressed("db", {"app": "db"}, "10.0.0.3"), _addressed("other/p", WEB, "10.0.0.4")]
+    setup += [addressed("p", WEB, "10.0.0.1"), addressed("q", WEB, "10.0.0.2")]
+    setup += [addressed("db", {"app": "db"}, "10.0.0.3"), addressed("other/p", WEB, "10.0.0.4")]
     actions = [
-        *(_addressed("r", WEB, "10.0.0.5"), report("p", "False"), Converge(1)),
+        *(addressed("r", WEB, "10.0.0.5"), report("p", "False"), Converge(1)),
         patch(PODS, "q", metadata={"labels": {"app": "db"}}),
         *(together(delete(PODS, "r"), report("p")), create(SERVICES, "manual", spec={"ports": ports})),
         *(create(ENDPOINTS, "manual", subsets=manual), Converge(1), delete(SERVICES, "web")),
@@ -165,7 +166,7 @@ def endpoint_walk() -> Script:
 
     def started(history: History, random: Random) -> Send:
         name, address = random.choice("pqrstu"), f"10.0.{history.count // 250}.{history.count % 250 + 1}"
-        return together(remove(name), _addressed(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), address))
+        return together(remove(name), addressed(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), address))
 
     tier, ports = {"tier": "front"}, [{"port": 80}]
     relabelled = one_of(
@@ -178,7 +179,7 @@ def endpoint_walk() -> Script:
         for name, labels in (("web", WEB), ("front", WEB | tier))
     ]
     for number, (name, labels) in enumerate((("web", WEB), ("tier", tier)), 1):
-        setup.append(_addressed(name, labels, f"10.1.0.{number}", BYSTANDER))
+        setup.append(addressed(name, labels, f"10.1.0.{number}", BYSTANDER))
     faults = None, Delay(["pods"]), None, Delay(["endpointslices"]), Fail("PUT", "endpointslices")
     actions = [*walk(15, (started, started, started, started, relabelled, BECOMES_READY, *POD_MOVES), faults)]
     return Script([what_is_foreign_stays, readiness.endpoints_are_ready_pods], setup, actions, OF_ENDPOINTS)

@@ -49,7 +49,7 @@ ROWS = read_table()
 SENDERS = {row.shape.sender for row in ROWS}
 OF_REFERENCE = {row.shape for row in ROWS if row.sent_by != "release"}
 AUDITED = {row.shape.as_audited() for row in ROWS if row.sent_by != "reference"}
-DRIVERS = {"addon-manager", "disk.kubeproof.io", "external-attacher", "external-resizer"}
+DRIVERS = {"addon-manager", "disk.kubeproof.io", "external-attacher", "external-resizer", "node-driver-registrar"}
 """They stand for a CSI driver and its installation, which are no part of Kubernetes."""
 
 

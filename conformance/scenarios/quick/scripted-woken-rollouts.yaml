@@ -1,0 +1,6 @@
+# A Deployment loses its ReplicaSet, and passes its deadline. Its last old pod is removed, which no status tells.
+system: scripted
+options: {script: woken-rollouts}
+expected: holds
+distinct:
+  - {size: {}, states: 109}

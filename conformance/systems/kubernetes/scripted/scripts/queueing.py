@@ -1,0 +1,87 @@
+"""Pending pods, each of which a single change makes schedulable. The scheduler has the queueing hints of the release."""
+
+from __future__ import annotations
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE, Object
+from kubeproof.conformance.systems.kubernetes.rules.placement import pods_that_fit_are_bound
+from kubeproof.conformance.systems.kubernetes.scripted.objects import (
+    ACCOUNT,
+    DRIVER,
+    PRIORITY_CLASSES,
+    claim,
+    container,
+    node,
+    pod,
+    remove,
+    select_nodes,
+    taint,
+    uses,
+    volume,
+)
+from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Fail, Script, Send, Wait, create, patch, send
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.kubelets import JSON_PATCH
+from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import STORAGE, late_class
+from kubeproof.impl.client.requests import NODES, PODS, Resource
+from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
+from kubeproof.impl.controllers.volume_binder import volume_binder
+from kubeproof.impl.scheduler.configuration import DEFAULT
+
+
+def _label(name: str, labels: Object) -> Send:
+    return patch(NODES, name, metadata={"labels": labels})
+
+
+def _affinity(kind: str, app: str) -> Object:
+    return {kind: {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": app}}}]}}
+
+
+def unblocked_pods() -> Script:
+    """Nodes, other pods and the pending pods themselves change, for one filter after the other. Then a binding fails."""
+    listening = [container() | {"ports": [{"containerPort": 80, "hostPort": 80}]}]
+    large = [container(cpu="3")]
+    toleration = {"op": "add", "path": "/spec/tolerations/-", "value": {"operator": "Exists"}}
+    spread = {"maxSkew": 1, "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {}}
+    actions = [
+        *(pod("first"), node("a"), Wait(3)),
+        *(pod("selective", nodeSelector={"disk": "fast"}), _label("a", {"disk": "fast"})),
+        *(pod("spread", topologySpreadConstraints=[spread]), _label("a", {ZONE: "one"})),
+        *(taint("a", "NoSchedule", "x"), pod("tolerant"), pod("intolerant")),
+        *(send("PATCH", PODS, "tolerant", [toleration], "", JSON_PATCH), taint("a", "NoSchedule")),
+        *(patch(NODES, "a", spec={"unschedulable": True}), pod("cordoned"), patch(NODES, "a", spec={"unschedulable": False})),
+        *(pod("gated", schedulingGates=[{"name": "gate"}]), patch(PODS, "gated", spec={"schedulingGates": None})),
+        *(pod("server", containers=listening), pod("rival", containers=listening), remove("server")),
+        *(pod("follower", affinity=_affinity("podAffinity", "db")), pod("db", {"app": "db"})),
+        *(pod("loner", affinity=_affinity("podAntiAffinity", "db")), remove("db")),
+        *(pod("large", containers=large), pod("second", containers=large), remove("large")),
+        *(pod("third", containers=large), patch(NODES, "a", status={"allocatable": {"cpu": "6"}})),
+        *(pod("urgent", containers=large, priorityClassName="high"), Wait(3), remove("second"), remove("third")),
+        *(Fail("POST", "pods/binding"), pod("unlucky"), Wait(3), Converge(15)),
+    ]
+    return Script([pods_that_fit_are_bound], [ACCOUNT, create(PRIORITY_CLASSES, "high", value=1)], actions, scheduler=DEFAULT)
+
+
+def unblocked_claims() -> Script:
+    """Pods wait for a claim, a volume, a label of their node, the end of another user of their claim, and a higher limit."""
+
+    def limit(count: int) -> Object:
+        return {"drivers": [{"name": DRIVER, "nodeID": "a", "allocatable": {"count": count}}]}
+
+    csi_nodes = Resource(STORAGE, "csinodes")
+    local = {"required": select_nodes("disk", "local")}
+    actions = [
+        *(volume("early"), pod("claimless", volumes=uses("early")), claim("early")),
+        *(claim("late", storageClassName="late"), pod("waiting", volumes=uses("late")), volume("late", storageClassName="late")),
+        *(volume("local", nodeAffinity=local), claim("local"), pod("remote", volumes=uses("local"))),
+        _label("a", {"disk": "local"}),
+        *(volume("zonal", labels={ZONE: "two"}), claim("zonal")),
+        *(pod("zonal", volumes=uses("zonal")), _label("a", {ZONE: "two"})),
+        *(volume("single", mode="ReadWriteOncePod"), claim("single", mode="ReadWriteOncePod")),
+        *(pod("holder", volumes=uses("single")), pod("rival", volumes=uses("single")), remove("holder")),
+        *(create(csi_nodes, "a", spec=limit(5)), volume("surplus"), claim("surplus")),
+        *(pod("limited", volumes=uses("surplus")), patch(csi_nodes, "a", spec=limit(6)), Converge(15)),
+    ]
+    setup = ACCOUNT, node("a", {ZONE: "one"}), late_class("late")
+    return Script([pods_that_fit_are_bound], setup, actions, [volume_binder(OPTIONS)], scheduler=DEFAULT)
+
+
+SCRIPTS = unblocked_pods, unblocked_claims
