@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import depth_of, read_text
 from kubeproof.conformance.run.verdict import InvalidInput, shortened
+from kubeproof.conformance.systems.kubernetes.inputs.helm_output import strip_helm_output
 from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, documents
 
 PROMPT = rb"(?:[^\s{\"'].{0,99})?[$#%>] ?"
@@ -32,8 +33,6 @@ A command behind # may be a comment in the middle of an object, so it counts onl
 """
 SOURCE = re.compile(rb"^# Source: *(\S.*?)\r?$", re.MULTILINE)
 """`helm template` writes this before each document."""
-RELEASE = re.compile(rb"^NAME: .*\n(?s:.*?)^(?:HOOKS|MANIFEST):\r?$", re.MULTILINE)
-"""`helm install --dry-run` and `helm get all` describe a release before its hooks and manifests."""
 JSON = re.compile(rb'\s*(?:\{\s*["}]|\[)')
 TEMPLATE = re.compile(rb"^[^#\n]*\{\{")
 DEPTH_MAX = 200
@@ -129,7 +128,7 @@ class Printed(NamedTuple):
 def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
     """The values in a file, which may be compressed, or - for standard input. Empty ones do not count. Raises InvalidInput."""
     path = str(file)
-    text = _strip_release(file.text if isinstance(file, Printed) else read_text(file, limits))
+    text = strip_helm_output(file.text if isinstance(file, Printed) else read_text(file, limits))
     begin, line = 0, 1
     for command in [*COMMAND.finditer(text), None]:
         end = command.start() if command else len(text)
@@ -154,19 +153,6 @@ def read_mappings(path: Path) -> list[dict[str, Any]]:
     except InvalidInput:
         return []
     return [each.value for each in found if isinstance(each.value, dict)]
-
-
-def _strip_release(text: bytes) -> bytes:
-    """Return only the hooks and manifests of what Helm prints about a release, each on its line."""
-    release = RELEASE.search(text) if b"\nMANIFEST:" in text else None
-    if release is None or re.search(rb"^apiVersion:", text[: release.start()], re.MULTILINE):
-        return text
-    following = re.search(rb"^NAME: .*\nLAST DEPLOYED: ", text[release.end() :], re.MULTILINE)
-    end = release.end() + following.start() if following else len(text)
-    body, _, notes = text[release.end() : end].partition(b"\nNOTES:")
-    before = b"\n" * text.count(b"\n", 0, release.end())
-    after = b"\n" * (notes.count(b"\n") + bool(notes))
-    return before + body.replace(b"\nMANIFEST:", b"\n") + after + _strip_release(text[end:])
 
 
 def _json_documents(path: str, first_line: int, part: bytes) -> Iterator[Document]:

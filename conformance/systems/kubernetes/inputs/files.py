@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Origin, Printed, read_documents
+from kubeproof.conformance.systems.kubernetes.inputs.documents import Document, Key, Location, Origin, Printed, read_documents
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -120,9 +120,21 @@ def _manifests(document: Document, kind: str, api_version: str) -> Iterator[Mani
                 yield from _manifests(each, known.name, known.api_version)
             elif isinstance(each.value, list) or (isinstance(each.value, dict) and "items" in each.value):
                 yield from _manifests(each, str(resource), "")
-    elif value.keys() != {"Pulled", "Digest"}:  # Helm prints these before a chart from a registry.
+    elif not named and isinstance(value.get("manifest"), str) and "info" in value:
+        yield from _read_release(document)
+    else:
         _require_kind(document, named)
         yield Manifest({"kind": kind, "apiVersion": api_version, **value}, origin)
+
+
+def _read_release(release: Document) -> Iterator[Manifest]:
+    """Yield the hooks and manifests of a release that Helm has printed with --output."""
+    hooks = release.value.get("hooks")
+    texts = [str(each.get("manifest", "")) for each in hooks if isinstance(each, dict)] if isinstance(hooks, list) else []
+    text = "\n---\n".join([release.value["manifest"], *texts])
+    place = Location(release.origin.file, release.origin.line_of("manifest"))
+    printed = Printed(f"the manifest in {place.file}", text.encode(errors="replace"), lambda *_: place)
+    return read_manifests([printed], Limits())
 
 
 def _fields(document: Document) -> dict[Key, Document]:
