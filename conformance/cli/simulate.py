@@ -28,7 +28,9 @@ MISSED = "          this run did not expose the injected bug; other seeds or fau
 @click.option("--nodes", type=int, metavar="N", help="raft, etcd: number of members (3). cluster: number of nodes (10).")
 @click.option("--topology", metavar="NAME", help="cluster: etcd is `stacked` on the control plane (default), or `external`.")
 @click.option("--seed", type=int, default=1, show_default=True, metavar="S", help="Seed of all random choices, 64 bits.")
-@click.option("--seeds", type=click.IntRange(min=1), default=1, metavar="N", help="Simulate N clusters: this seed and the next.")
+@click.option(
+    "--seeds", type=click.IntRange(1, 1_000_000), default=1, metavar="N", help="Simulate N clusters: this seed and the next."
+)
 @click.option("--events", type=int, default=10_000, show_default=True, metavar="N", help="raft: stop after N events.")
 @click.option(
     "--faults", metavar="NAME,...", help="Faults of the environment: crash, partition and others. cluster, etcd: or `all`."

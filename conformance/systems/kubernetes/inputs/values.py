@@ -13,9 +13,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-import yaml
-
 from kubeproof.conformance.systems.kubernetes.inputs.files import CHART
+from kubeproof.conformance.systems.kubernetes.inputs.yaml_bodies import NotYaml, as_json
 
 Key = tuple[str, ...]
 Files = Mapping[str, bytes]
@@ -23,7 +22,7 @@ Files = Mapping[str, bytes]
 MENTION = re.compile(rb"\.Values((?:\.\w+)+)")
 SUFFIXES = (".yaml", ".yml", ".tpl", ".tgz")
 DEPTH_MAX = 6
-"""Of keys, and of charts in charts. YAML's aliases can nest without end."""
+"""Of keys, and of charts in charts."""
 BYTES_MAX = 5_000_000
 
 
@@ -94,8 +93,8 @@ def _unpack(data: bytes) -> Files:
 
 
 def _parse(text: bytes) -> dict[Any, Any]:
-    with suppress(yaml.YAMLError, ValueError, RecursionError):
-        value = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
+    with suppress(NotYaml, RecursionError):
+        value = json.loads(as_json(text))
         if isinstance(value, dict):
             return value
     return {}
