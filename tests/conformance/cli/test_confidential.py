@@ -9,6 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 
 LABELS = {"app": "web", "env": "prod", "command": "serve"}
 OUTPUT = ["--json", "--report", "out/page.html", "--sarif", "out/a.sarif", "--junit", "out/a.xml"]
@@ -122,3 +123,21 @@ def test_schedule_writes_no_value():
     Path("web.json").write_text(json.dumps(build_workload()))
     code, text = invoke("schedule", "--cluster", "node.json", "--pod", "web.json", *OUTPUT)
     assert (code, "CANARY" in text) == (1, False), text
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [
+        {"command": "run --token CANARY"},
+        {"hook": {"args": "--token CANARY"}},
+        {"env": {"PASSWORD": "CANARY"}},
+        {"envVars": ["PASSWORD=CANARY"]},
+        {"extraArgs": {"token": "CANARY"}},
+        {"ephemeralContainers": [{"env": [{"name": "PASSWORD", "value": "CANARY"}]}]},
+    ],
+)
+def test_custom_resources_have_other_forms(spec):
+    kept = {"podLabels": LABELS, "nodeSelector": LABELS, "stage": {"env": "prod"}}
+    concealed = Concealer(lambda _: False).conceal({"kind": "Widget", "spec": spec | kept})["spec"]
+    assert "CANARY" not in json.dumps(concealed)
+    assert {name: concealed[name] for name in kept} == kept

@@ -8,12 +8,14 @@ from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 
-NAMED_VALUES = frozenset({"env", "extraEnv", "extraEnvVars", "httpHeaders"})
-"""The lists whose items have a name and a value. Custom resources have those that start with `extra`."""
+NAMED_VALUES = frozenset({"env", "envs", "envVars", "extraEnv", "extraEnvs", "extraEnvVars", "httpHeaders"})
+"""The lists whose items have a name and a value. In custom resources they may also be maps, or lists of NAME=VALUE."""
 COMMAND_LINES = frozenset({"args", "command", "extraArgs"})
 DATA = frozenset({"data", "binaryData", "stringData"})
 COPY = re.compile(r"last-applied|last-handled|/original$|/applied$")
 """The annotations in which kubectl, kopf, kapp and Rancher keep a copy of the whole object."""
+LABELS = re.compile(r"(?i:labels|selector)$")
+"""The maps whose keys users choose, so that one may be called `command` or `env`."""
 
 Field = tuple[str, ...]
 """The last names on the way to a value, such as ("env", "value")."""
@@ -22,7 +24,9 @@ Field = tuple[str, ...]
 def find_confidential(keys: Sequence[str]) -> Field | None:
     """Return the confidential field at the end of a path, if there is one. The path omits the positions in lists."""
     parent, last = ("", "", *keys)[-2:]
-    if (parent in NAMED_VALUES and last == "value") or (parent == "annotations" and COPY.search(last)):
+    if LABELS.search(parent):
+        return None
+    if (parent in NAMED_VALUES | COMMAND_LINES and last != "name") or (parent == "annotations" and COPY.search(last)):
         return parent, last
     return (last,) if last in COMMAND_LINES else None
 
@@ -43,7 +47,9 @@ class Concealer:
         concealed: Json = self._conceal(value, ())
         if value.get("kind") in ("ConfigMap", "Secret"):
             for name in sorted(DATA & value.keys()):
-                if value[name] and not self._is_needed((name,)):
+                if self._is_needed((name,)):
+                    concealed[name] = value[name]
+                elif value[name]:
                     concealed[name] = {key: self._replace(text) for key, text in value[name].items()}
         return concealed
 
@@ -52,9 +58,8 @@ class Concealer:
             return {key: self._conceal(each, (*keys[-1:], key)) for key, each in value.items()}
         if isinstance(value, list):
             return [self._conceal(each, keys, is_item=True) for each in value]
-        field = find_confidential(keys)
-        is_label = keys[-1] in COMMAND_LINES and not is_item  # A label or a selector may be called `command`, too.
-        return self._replace(value) if field and not is_label and not self._is_needed(field) else value
+        field = keys[-1:] if is_item and keys[-1] in NAMED_VALUES else find_confidential(keys)
+        return self._replace(value) if field and not self._is_needed(field) else value
 
     def _replace(self, text: Any) -> Any:
         if not (text and isinstance(text, str)):
