@@ -6,7 +6,8 @@ They go to stderr, where they do not mix with `--json`.
 from __future__ import annotations
 
 from kubeproof.conformance.cli.output import counted_as, findings_of, place_of, story_of
-from kubeproof.conformance.cli.sarif import LEVELS, relative
+from kubeproof.conformance.cli.repository import relate_to_root
+from kubeproof.conformance.cli.sarif import LEVELS
 from kubeproof.conformance.report.results import event_of
 from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
 from kubeproof.conformance.run.verdict import Result
@@ -22,7 +23,7 @@ def annotate(result: Result) -> None:
         path, line = place_of(finding)
         title = ": ".join(text for text in (finding.verdict.value, finding.property) if text)
         event = f" on {event_of(finding)}" if event_of(finding) else ""
-        properties = {"file": relative(path), "line": str(line), "title": title + event}
+        properties = {"file": relate_to_root(path), "line": str(line), "title": title + event}
         shown = ",".join(f"{name}={_escaped(value, ESCAPED_IN_PROPERTIES)}" for name, value in properties.items())
         text = (finding.message or finding.subject) + story_of(finding)
         command = escape(f"{level} {shown}::{_escaped(text, ESCAPED)}")

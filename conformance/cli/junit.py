@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 import click
 
 from kubeproof.conformance.cli.output import counted_as, findings_of, place_of
-from kubeproof.conformance.cli.sarif import relative
+from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.components import component_lines
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.report.hazards import summary_of
@@ -34,7 +34,7 @@ def write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
         text = escape("\n".join(map(click.unstyle, _lines(result))))
         if (first := findings_of(result)[0]) is not result:
             path, line = place_of(first)
-            case.attrib |= {"file": printable(relative(path)), "line": str(line)}
+            case.attrib |= {"file": printable(relate_to_root(path)), "line": str(line)}
         if outcome is None:
             ElementTree.SubElement(case, "system-out").text = text
         else:

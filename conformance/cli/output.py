@@ -9,8 +9,10 @@ import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple, cast
 
+from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.results import Lines, lines_for_people, printable
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import names_of, requiring, substantiated, unmatched
@@ -54,11 +56,22 @@ def place_of(result: Result) -> tuple[str, int]:
 
     A scenario or a model is shown at its own file, which is in the repository, and not at its counterexample.
     """
-    evidence = cast(Iterable[Mapping[str, object]], result.details.get("evidence") or ())
     if result.kind == "manifests":
         from kubeproof.conformance.cli.places import locate_result
 
         return locate_result(result)
+    path, line = _read_place(result)
+    is_kept_outside = path == result.details.get("counterexample") and os.path.isabs(relate_to_root(path))
+    if is_kept_outside or not os.path.isfile(path):  # Code hosts show nothing there, nor at a pattern, a folder or a name.
+        from kubeproof.conformance.scenarios.project import find_configuration
+
+        if configuration := find_configuration(Path()):
+            return str(configuration), 1
+    return path, line
+
+
+def _read_place(result: Result) -> tuple[str, int]:
+    evidence = cast(Iterable[Mapping[str, object]], result.details.get("evidence") or ())
     line = result.details.get("line") or next((item["line"] for item in evidence if item["line"]), None)
     own = re.sub(r"\.py:\w+$", ".py", result.subject)  # a model may be FILE.py:NAME
     if line is None and os.path.isfile(own):

@@ -11,6 +11,7 @@ from typing import BinaryIO
 from urllib.parse import quote
 
 from kubeproof.conformance.cli.output import counted_as, findings_of, place_of, story_of
+from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.hazards import Hazard, hazards_of, story_of_hazard
 from kubeproof.conformance.report.results import title_of
 from kubeproof.conformance.run.properties import checked, counted, unchecked
@@ -90,11 +91,5 @@ def _hazard(result: Result, hazard: Hazard) -> dict[str, object]:
 
 def _uri(path: str) -> str:
     """A path as a URI reference (SARIF 2.1.0, section 3.10.1)."""
-    shown = Path(relative(path))
+    shown = Path(relate_to_root(path))
     return shown.as_uri() if shown.is_absolute() else quote(os.fsencode(shown))
-
-
-def relative(path: str) -> str:
-    """A path from the working folder, if it is inside: CI systems know files by their places in the repository."""
-    inside = Path(os.path.relpath(path)) if Path(path).is_absolute() else Path(path)
-    return path if inside.parts[:1] == ("..",) else inside.as_posix()

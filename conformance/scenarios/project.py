@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 import tomllib
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -82,6 +83,16 @@ def read_project(folder: Path) -> Project | None:
         return None if table is None else msgspec.convert(table, Project)
     except msgspec.ValidationError as error:
         raise InvalidInput(name_of(folder), None, str(error)) from None
+
+
+def find_configuration(folder: Path) -> Path | None:
+    """Return the file with the configuration in a folder, if there is one."""
+    if (folder / OWN_FILE).is_file():
+        return folder / OWN_FILE
+    with suppress(InvalidInput):
+        if _table(_read_toml(folder / FILE)) is not None:
+            return folder / FILE
+    return None
 
 
 def name_of(folder: Path) -> str:
