@@ -52,7 +52,7 @@ INERT_PLUGINS = {
 """Enabling these changes nothing in Kubernetes: they are enabled by default, or reject nothing that the default ones accept."""
 OF_NODES = "NodeRestriction"
 SECONDS = {"h": 3600, "m": 60, "s": 1, "ms": 0.001}
-DURATION = r"(\d+(?:\.\d+)?)(h|ms|m|s)"
+DURATION = r"(?<!\d)(\d+(?:\.\d+)?)(h|ms|m|s)"
 
 
 class Flags(NamedTuple):

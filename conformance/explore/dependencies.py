@@ -21,10 +21,10 @@ ENGINE = PACKAGE / "conformance/explore"
 EVERYTHING = tuple(PACKAGE / name for name in ("impl", "conformance/nodes", "conformance/scenarios", "conformance/systems"))
 """The folders that count if a module computes the names of those that it imports."""
 
-_IMPORT = re.compile(r"import(?=[\s(])\s*(\((?:#.*|[^)#])*\)|[^\n;#]+)")
+_IMPORT = re.compile(r"import(?=[\s(])\s*(\((?:#.*+|[^()#])*+\)|[^\n;#]+)")
 _ORIGIN = re.compile(r"\bfrom\s+([\w.]+)\s+$")
-_NAME = re.compile(r"(?:#.*|[\s(,])*([\w.*]+)(?:\s+as\s+\w+)?")
-_NEVER_RUN = re.compile(r"^if TYPE_CHECKING:\n(?:[ \t]+.*\n|[ \t]*\n)+", re.MULTILINE)
+_NAME = re.compile(r"#.*|([\w.*]+)(?:\s+as\s+\w+)?")
+_NEVER_RUN = re.compile(r"^if TYPE_CHECKING:\n(?:[ \t].*\n|\n)+", re.MULTILINE)
 _COMPUTES_NAMES = re.compile(r"(?:import_module|__import__|exec_module|run_module|run_path|exec)\(")
 
 
@@ -73,7 +73,7 @@ class _Places:
             origin = found[1] if (found := _ORIGIN.search(line)) else ""
             package = origin.lstrip(".")
             inside = [path.parents[len(origin) - len(package) - 1]] if package != origin else None
-            for name in _NAME.findall(match[1]):
+            for name in filter(None, _NAME.findall(match[1])):
                 yield from self._files([*filter(None, package.split(".")), *name.split(".")], inside)
 
     def _files(self, parts: list[str], folders: list[Path] | None) -> Iterator[Path]:

@@ -219,7 +219,7 @@ class Campaign(ABC):
             found = [case for case in cases if only.search(str(case))]
             problem = f"no test matches {only.pattern!r}; their names are like {str(cases[0])!r}"
         else:
-            name = re.sub(r" \+ .*?( \(\w+\))?$", r"\1", replay or "") if is_single else replay or ""
+            name = re.sub(r" \+ .*?( \(\w+\))?$", r"\1", replay or "", count=1, flags=re.DOTALL) if is_single else replay or ""
             found = [case for case in cases if str(case) == name]
             problem = f"no such fault applies to this operator and plan: {name!r}{similar(name, map(str, cases))}"
         if not found and (is_single or replay):

@@ -20,7 +20,7 @@ from msgspec import inspect
 from kubeproof.conformance.run.names import unknown_key, unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
 
-NOT_DECIMAL = re.compile(r"[-+]?0[0-7_]+|.*:.*")
+NOT_DECIMAL = re.compile(r"[-+]?0[0-7_]+|[^:]*:.*")
 """Numbers that are octal or sexagesimal in YAML 1.1."""
 NUMBERS = ("tag:yaml.org,2002:int", "tag:yaml.org,2002:float")
 SHOWN = 60

@@ -26,7 +26,7 @@ TOKEN = re.compile(
     re.VERBOSE,
 )
 SLICE = re.compile(r"(-?\d{1,18})?(?:(:)(-?\d{1,18})?(?::(-?\d{1,18})?)?)?")
-COMPARISON = re.compile(r"([^!<>=]++)([!<>=]+)(.+)")
+COMPARISON = re.compile(r"([^!<>=]++)((?>[!<>=]+(?=.)))(.+)")
 OPERATORS = {"==": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 FOUND_MAX = 100_000
 """Each union and each .. can multiply the values."""

@@ -8,9 +8,9 @@ from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.names import is_qualified, is_value
 
-_TERMS = re.compile(r",(?![^()]*\))")
+_TERM = re.compile(r"(?:^|,)((?:\([^()]*\)|[^,])*)")
 _SET = re.compile(r"\s*([^\s!=<>,()]+)\s+(in|notin)\s*\(([^()]*)\)\s*")
-_RELATION = re.compile(r"\s*([^\s!=<>,()]+)\s*(==|!=|=|>|<)\s*([^\s!=<>,()]*)\s*")
+_RELATION = re.compile(r"\s*([^\s!=<>,()]+)\s*(==|!=|=|>|<)\s*+([^\s!=<>,()]*)\s*")
 _FIELD_TERMS = re.compile(r"(?:[^\\,]|\\.?)+")
 _FIELD = re.compile(r"((?:(?!!?=).)*)(!=|==|=)((?:[^\\,=]|\\[\\,=])*)")
 _ESCAPED = re.compile(r"\\(.)")
@@ -67,7 +67,7 @@ def parse_labels(text: str) -> Selector:
     """A label selector such as `app=web,tier in (a, b),!old`."""
     if not text.strip():
         return EVERYTHING
-    requirements = tuple([_label(term) for term in _TERMS.split(text)])
+    requirements = tuple([_label(term) for term in _TERM.findall(text)])
     for key, operator, values in requirements:
         if not is_qualified(key):
             raise InvalidSelector(f"expected the key of a label, got {key!r}")

@@ -19,6 +19,7 @@ from kubeproof.impl.node.scripts import Outcome, outcome
 PREFIX = "kubeproof.io/"
 """Annotations are PREFIX + KEY for the containers of a pod, and PREFIX + KEY.NAME for one container or init container."""
 JOB_LABEL, HOOK = "batch.kubernetes.io/job-name", "helm.sh/hook"
+TAG = re.compile(r":[^/:]*$")
 SLOW_S = 30.0
 BEHAVIORS = ("runs", "succeeds", "fails", "unready", "slow", "hangs", "pending", "unpullable", "stays")
 _SECONDS = r"[0-9]{1,9}(\.[0-9]+)?", "a number of seconds"
@@ -61,7 +62,7 @@ class Rule(NamedTuple):
         """Whether the pattern matches the image, with or without its tag, digest and leading path."""
         path = image.split("/")
         tails = ("/".join(path[start:]) for start in range(len(path)))
-        names = (name for tail in tails for name in (tail, tail.partition("@")[0], re.sub("(:[^/@]*)?(@.*)?$", "", tail)))
+        names = (name for tail in tails for name in (tail, tail.partition("@")[0], TAG.sub("", tail.partition("@")[0])))
         return any(fnmatchcase(name, self.pattern) for name in names)
 
 

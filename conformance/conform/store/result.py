@@ -64,7 +64,7 @@ def check_store(url: str, options: Options, limits: Limits, announce: Callable[[
                 leftover = _clean_up(probes)
     except NotReachable as problem:
         # The URL may contain a password, which `connect` has rejected.
-        return Result(re.sub(r"[^/]*@", "", url), KIND, Verdict.INVALID, message=shortened(str(problem)))
+        return Result(re.sub(r"(?<![^/])[^/]*@", "", url), KIND, Verdict.INVALID, message=shortened(str(problem)))
     verdict, violated, message = _summarize(rows)
     if leftover:
         message += f"; keys may be left under {prefix}: {leftover}"

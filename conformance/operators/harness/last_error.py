@@ -17,7 +17,7 @@ ERROR = re.compile(
 )
 """An uncaught exception, the error that Rust's `main` returns, or a log entry of that level."""
 FRAME = re.compile(
-    r"\s|Caused by:|[Ss]tack backtrace:|note: .*(RUST_BACKTRACE|omitted)|exit status \d+$|[\w./*()\[\]-]+\.[\w\[\].]+$"
+    r"\s|Caused by:|[Ss]tack backtrace:|note: .*(RUST_BACKTRACE|omitted)|exit status \d+$|(?>[\w./*()\[\]-]+\.(?=.))[\w\[\].]+$"
 )
 """A line of a stack trace. zap prints the name of each function without indentation."""
 

@@ -25,8 +25,8 @@ OF_NUMBERS = {"integer": ("int32", "int64"), "number": ("float", "double")}
 PATTERNS = {
     "bsonobjectid": "[0-9a-fA-F]{24}",
     "byte": "(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=|[A-Za-z0-9+/]{4})",
-    "duration": rf"[-+]?0|.*\d\s*(?i:{UNIT})(?![A-Za-zµ]).*",
-    "email": rf"(?:[^<>@]*<{MAILBOX}>|{MAILBOX}(?: *\([^()]*\))?)",
+    "duration": rf"[-+]?0|(?>.*?\d\s*+(?i:{UNIT})(?![A-Za-zµ])).*",
+    "email": rf"(?:[^<>@]*<{MAILBOX}>|{MAILBOX}(?:\([^()]*\))?)",
     "hexcolor": "#?(?:[0-9a-fA-F]{3}|[0-9a-fA-F]{6})",
     "mac": "|".join(
         f"[0-9a-fA-F]{{{digits}}}(?:{separator}[0-9a-fA-F]{{{digits}}}){{{size * 2 // digits - 1}}}"

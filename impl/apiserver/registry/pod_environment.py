@@ -43,7 +43,7 @@ KNOWN_FIELDS = (
     "status.phase",
     "spec.host",
 )
-SUBSCRIPT = re.compile(r"(.+?)\['(.*)'\]")
+SUBSCRIPT = re.compile(r"([^\[]+)\['(.*)'\]")
 RESOURCES = tuple(f"{kind}.{name}" for kind in ("limits", "requests") for name in ("cpu", "memory", "ephemeral-storage"))
 HUGE_PAGES = ("limits.hugepages-", "requests.hugepages-")
 CPU_DIVISORS = ("1m", "1")

@@ -19,7 +19,7 @@ ROOT = "v1.PodTemplateSpec"
 EMPTY = {"string": "", "bool": "false", "int32": "0", "int64": "0", "int": "0"}
 """The texts of Go's zero values. Named types are strings, unless types.json has them."""
 NO_TIME = "{Time:(time.Time){wall:(uint64)0 ext:(int64)0 loc:(*time.Location)<nil>}}"
-QUANTITY = re.compile(r"([+-]?)0*([0-9]*)\.?([0-9]*)(?:([KMGTPE]i)|([numkMGTPE]|[eE][+-]?[0-9]+)?)")
+QUANTITY = re.compile(r"([+-]?)0*+([0-9]*+)\.?([0-9]*+)(?:([KMGTPE]i)|([numkMGTPE]|[eE][+-]?[0-9]+)?)")
 POWERS = "numkMGTPE"
 
 

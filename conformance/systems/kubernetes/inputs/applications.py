@@ -24,7 +24,7 @@ NOT_OWN = ("node_modules", "site-packages")
 FIXTURES = ("vendor", "testdata")
 """Charts and kustomizations in these folders are not deployed by themselves."""
 VALUES = re.compile(r"(?:^|[-._])values(?:[-._].*)?\.ya?ml$")
-OBJECT = re.compile(rb"^[\s\"{-]*apiVersion\"?:", re.MULTILINE)
+OBJECT = re.compile(rb"^[ \t\r\"{-]*apiVersion\"?:", re.MULTILINE)
 TOOLS = ("kustomize.config.k8s.io", "kind.x-k8s.io", "k3d.io", "backstage.io", "skaffold", "builtin")
 """The groups of files that look like manifests, and configure a program outside the cluster."""
 

@@ -17,7 +17,7 @@ PLUGINS = ("generators", "transformers", "validators")
 PATHS = ("path", "paths", "files", "envs", "env", "crds", "configurations", "patches", "patchesStrategicMerge", "valuesFile")
 """The other fields in which kustomize and its built-in plugins take a path, and so also a URL."""
 REMOTE = re.compile(r"(?:git::|(?:https?|ssh|git|oci|file)://|[\w.-]+@[\w.-]+[:/]|github\.com[:/])", re.IGNORECASE)
-INLINE_URL = re.compile(r"(?:\bpath[\"']?:|^\s*-)\s*[\"']?(?:\S+=)?(https?://\S+)", re.IGNORECASE | re.MULTILINE)
+INLINE_URL = re.compile(r"(?:\bpath[\"']?:|^[ \t]*-)\s*+[\"']?(?:\S{1,999}=)?(https?://\S+)", re.IGNORECASE | re.MULTILINE)
 
 
 @dataclass(slots=True)

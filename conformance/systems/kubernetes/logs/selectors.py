@@ -10,7 +10,7 @@ import msgspec
 
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, meets
 
-_TERM = re.compile(r"(?:[^,(]|\([^)]*\))+")
+_TERM = re.compile(r"(?:[^,(]|\([^)]*\)?)+")
 _EXISTENCE = re.compile(r"(!?)\s*([\w./-]+)")
 _COMPARISON = re.compile(r"([\w./-]+)\s*(==|=|!=)\s*([\w./:-]*)")
 _MEMBERSHIP = re.compile(r"([\w./-]+)\s+(in|notin)\s*\(([^)]*)\)")

@@ -87,10 +87,10 @@ def read_annotations(ref: Ref, origin: Origin, annotations: Any, keys: Sequence[
         place = Acceptance("", "", None, *ref, origin.file, line, f"{ref}: {name}")
         if name != ANNOTATION:
             raise place.invalid(f"unknown annotation, did you mean {ANNOTATION}?")
-        yield from (_acceptance(place, each) for each in re.split(r"\s*\n\s*", str(text).strip()))
+        yield from (_acceptance(place, each.strip()) for each in re.split(r"\n\s*", str(text).strip()))
 
 
 def _acceptance(place: Acceptance, text: str) -> Acceptance:
-    if not (found := LINE.fullmatch(text.strip())):
+    if not (found := LINE.fullmatch(text)):
         raise place.invalid(f"expected PROPERTY: REASON, or PROPERTY on EVENT: REASON, got {shown(text)}")
     return place._replace(property=found[1], event=found[2], reason=found[3])

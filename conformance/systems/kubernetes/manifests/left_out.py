@@ -69,7 +69,7 @@ def describe(left_out: LeftOut) -> str:
 
 
 def _depends_on(event: str, left_out: LeftOut) -> bool:
-    names = {*re.split(r"\s*[+,]\s*", event.strip())}
+    names = {name.strip() for name in re.split("[+,]", event)}
     if any(stage.versions for stage in parse_event(event)):
         names.add("rollout")  # also a bad one, one that is undone, and that of a failover
     return not left_out.events or "install" in left_out.events or not names.isdisjoint(left_out.events)

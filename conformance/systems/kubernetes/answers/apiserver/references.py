@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-REFERENCE = re.compile(r"\{\{(\d+):([^}]*)\}\}")
+REFERENCE = re.compile(r"\{\{(\d+):([^{}]*)\}\}")
 
 
 class NothingThere(Exception):

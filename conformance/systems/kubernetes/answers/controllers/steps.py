@@ -29,7 +29,7 @@ from kubeproof.impl.cloud import Cloud
 ACTIONS = ("create", "patch", "delete", "evict", "pod", "node", "wait", "cloud")
 CONTENT_TYPES = {"json": "application/json-patch+json", "strategic": "application/strategic-merge-patch+json"}
 MERGE = "application/merge-patch+json"
-UID = re.compile(r"\{uid (\w+)/([^}]+)\}")
+UID = re.compile(r"\{uid (\w+)/([^{}]+)\}")
 SECONDS_AGO = re.compile(r"\{seconds ago (\d+)\}")
 
 

@@ -86,7 +86,7 @@ def _find_problem(found: Found, name: str, text: str, services: Sequence[Ref]) -
 def _parse(text: str, namespace: str) -> Needs:
     """Read conditions, which commas or lines separate. Raises ValueError."""
     needs = NO_NEEDS
-    for part in re.split(r"\s*[,\n]\s*", text.strip()):
+    for part in map(str.rstrip, re.split(r"(?:\n\s*+,?|,)\s*", text.strip())):
         found = CONDITION.fullmatch(part)
         if not found:
             raise ValueError(f"expected leader, quorum, quorum N or service [NAMESPACE/]NAME, got {shown(part)}")
