@@ -2,6 +2,13 @@ name: kubeproof
 description: Model check the manifests, operators and traces that the repository's kubeproof.toml or pyproject.toml names.
 
 inputs:
+  working-directory:
+    description: The folder with kubeproof.toml or pyproject.toml. Paths in `arguments` and `packages` start there.
+    default: .
+  upload-sarif:
+    description: >-
+      With `true`, results go to code scanning, in the category of `artifact`. The job needs `security-events: write`.
+    default: "false"
   arguments:
     description: Further arguments of `kubeproof verify`, separated by white space, such as `--time-limit 600`.
     default: ""
@@ -18,7 +25,7 @@ inputs:
 outputs:
   evidence:
     description: The folder with kubeproof.html, kubeproof.sarif, kubeproof.xml and the counterexamples.
-    value: ${{ steps.install.outputs.evidence }}
+    value: ${{ steps.prepare.outputs.evidence }}
 
 runs:
   using: composite
@@ -30,39 +37,90 @@ runs:
         update-environment: false
 
     # Inputs reach the scripts as variables, so that the shell never parses their text.
-    - id: install
-      name: Install kubeproof
+    - id: prepare
+      name: Identify the environment
       shell: bash
       env:
         PYTHON: ${{ steps.python.outputs.python-path }}
         PACKAGES: ${{ inputs.packages }}
       run: |
-        # Cached machine code is valid for one path of the installation, so this path is the same in every job.
+        # hashFiles() cannot read the action's own folder.
+        "$PYTHON" -I - >> "$GITHUB_OUTPUT" <<'END'
+        import hashlib, os, pathlib, platform, sys
+
+        root = pathlib.Path(os.environ["GITHUB_ACTION_PATH"])
+        system = sys.executable, sys.version, platform.libc_ver(), os.environ.get("ImageOS"), os.environ["RUNNER_TEMP"]
+        digest = hashlib.sha256(repr((system, os.environ["PACKAGES"].split())).encode())
+        for pattern in ("*.*", "models/**/*", "impl/**/*", "conformance/**/*", "traces/**/*"):
+            for file in sorted(root.glob(pattern)):
+                if file.is_file() and "__pycache__" not in file.parts:
+                    digest.update(bytes(file.relative_to(root)) + hashlib.sha256(file.read_bytes()).digest())
+        print(f"digest={digest.hexdigest()}")
+        END
+        echo "evidence=$(mktemp -d "$RUNNER_TEMP/kubeproof-evidence-XXXXXX")" >> "$GITHUB_OUTPUT"
+        # An earlier use in this job may have installed other packages.
+        rm -rf "$RUNNER_TEMP/kubeproof"
+
+    # A virtual environment and cached machine code are valid at one path, so this path is the same in every job.
+    - id: environment
+      uses: actions/cache/restore@v4
+      with:
+        path: ${{ runner.temp }}/kubeproof
+        key: kubeproof-environment-${{ runner.os }}-${{ runner.arch }}-${{ steps.prepare.outputs.digest }}
+
+    - id: install
+      name: Install kubeproof
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        PYTHON: ${{ steps.python.outputs.python-path }}
+        PACKAGES: ${{ inputs.packages }}
+        IS_CACHED: ${{ steps.environment.outputs.cache-hit }}
+      run: |
         venv="$RUNNER_TEMP/kubeproof"
+        install=("$venv/bin/python" -I -m pip --disable-pip-version-check install -q)
         read -r -d '' -a packages <<< "$PACKAGES" || true
-        "$PYTHON" -m venv "$venv"
-        "$venv/bin/python" -I -m pip --disable-pip-version-check install -q "${GITHUB_ACTION_PATH}[server,report]" "${packages[@]}"
+        if [[ $IS_CACHED != true ]]; then
+          "$PYTHON" -m venv --clear "$venv"
+          "${install[@]}" "${GITHUB_ACTION_PATH}[server,report]" "${packages[@]}"
+        elif (( ${#packages[@]} )); then
+          # A folder or a file of requirements may have changed under the same name.
+          "${install[@]}" "${packages[@]}"
+        fi
         cache=$("$venv/bin/python" -I -c 'from kubeproof.conformance.run.cache import cache_folder; print(cache_folder())')
-        printf 'cache=%s\nevidence=%s\n' "$cache" "$RUNNER_TEMP/kubeproof-evidence" >> "$GITHUB_OUTPUT"
+        echo "cache=$cache" >> "$GITHUB_OUTPUT"
+
+    - if: steps.environment.outputs.cache-hit != 'true'
+      uses: actions/cache/save@v4
+      with:
+        path: ${{ runner.temp }}/kubeproof
+        key: ${{ steps.environment.outputs.cache-primary-key }}
 
     # An entry of GitHub's cache never changes, so each run restores the latest one and saves its own.
     - id: restore
       uses: actions/cache/restore@v4
       with:
         path: ${{ steps.install.outputs.cache }}
-        key: kubeproof-${{ runner.os }}-${{ github.job }}-${{ inputs.artifact }}-${{ github.run_id }}-${{ github.run_attempt }}
-        restore-keys: kubeproof-${{ runner.os }}-${{ github.job }}-${{ inputs.artifact }}-
+        key: kubeproof-${{ runner.os }}-${{ runner.arch }}-${{ github.job }}-${{ inputs.artifact }}-${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: kubeproof-${{ runner.os }}-${{ runner.arch }}-${{ github.job }}-${{ inputs.artifact }}-
 
     - id: verify
       name: kubeproof verify
       shell: bash
+      working-directory: ${{ inputs.working-directory }}
       env:
         ARGUMENTS: ${{ inputs.arguments }}
-        EVIDENCE: ${{ steps.install.outputs.evidence }}
+        EVIDENCE: ${{ steps.prepare.outputs.evidence }}
       run: |
         read -r -d '' -a arguments <<< "$ARGUMENTS" || true
+        code=0
         "$RUNNER_TEMP/kubeproof/bin/kubeproof" verify --no-shipped --out "$EVIDENCE" --report "$EVIDENCE/kubeproof.html" \
-          --sarif "$EVIDENCE/kubeproof.sarif" --junit "$EVIDENCE/kubeproof.xml" "${arguments[@]}"
+          --sarif "$EVIDENCE/kubeproof.sarif" --junit "$EVIDENCE/kubeproof.xml" "${arguments[@]}" || code=$?
+        # A broken configuration leaves no results.
+        if [[ -s $EVIDENCE/kubeproof.sarif ]]; then
+          echo "sarif=$EVIDENCE/kubeproof.sarif" >> "$GITHUB_OUTPUT"
+        fi
+        exit "$code"
 
     # actions/cache would save only after a success, but a run that was interrupted has the most to keep.
     - if: always() && steps.restore.outcome == 'success'
@@ -75,4 +133,10 @@ runs:
       uses: actions/upload-artifact@v4
       with:
         name: ${{ inputs.artifact }}
-        path: ${{ steps.install.outputs.evidence }}
+        path: ${{ steps.prepare.outputs.evidence }}
+
+    - if: always() && inputs.upload-sarif == 'true' && steps.verify.outputs.sarif != ''
+      uses: github/codeql-action/upload-sarif@v4
+      with:
+        sarif_file: ${{ steps.verify.outputs.sarif }}
+        category: ${{ inputs.artifact }}

@@ -52,18 +52,64 @@ def test_contradicting_flags_are_rejected(tmp_path: Path) -> None:
     assert (done.returncode, "exclude each other" in done.stderr) == (3, True)
 
 
-def test_the_action_fails_and_leaves_evidence(tmp_path: Path) -> None:
-    runner, evidence = tmp_path / "the runner", tmp_path / "the evidence"
-    runner.mkdir()
-    (runner / "kubeproof").symlink_to(sys.prefix)
-    arguments = "--time-limit 300\n--require election_safety"
-    variables = os.environ | {"RUNNER_TEMP": str(runner), "EVIDENCE": str(evidence), "ARGUMENTS": arguments}
-    # GitHub starts `shell: bash` with these options.
-    shell = ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", STEPS["verify"]["run"]]
-    folder = repository(tmp_path / "repository", "bad-vote-not-stored.ndjson")
+def run_step(name, folder, runner, **variables):
+    """Run the script of a step as GitHub does. Returns the process, and the step's outputs."""
+    output = runner / "output"
+    output.write_text("")
+    variables = os.environ | {"RUNNER_TEMP": str(runner), "GITHUB_OUTPUT": str(output), "PYTHON": sys.executable} | variables
+    shell = ["bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", STEPS[name]["run"]]
     done = subprocess.run(shell, cwd=folder, env=variables, capture_output=True, text=True, check=False)
+    return done, dict(line.split("=", 1) for line in output.read_text().splitlines())
+
+
+@pytest.fixture
+def runner(tmp_path):
+    (tmp_path / "the runner").mkdir()
+    return tmp_path / "the runner"
+
+
+def test_the_action_fails_and_leaves_evidence(tmp_path, runner):
+    evidence = tmp_path / "the evidence"
+    (runner / "kubeproof").symlink_to(sys.prefix)
+    folder = repository(tmp_path / "service", "bad-vote-not-stored.ndjson")
+    variables = {"GITHUB_ACTIONS": "true", "GITHUB_WORKSPACE": str(tmp_path), "EVIDENCE": str(evidence)}
+    done, outputs = run_step("verify", folder, runner, ARGUMENTS="--time-limit 300\n--require election_safety", **variables)
     assert (done.returncode, "durable_state" in done.stdout) == (1, True), done.stderr
     assert {"kubeproof.html", "kubeproof.sarif", "kubeproof.xml"} <= {path.name for path in evidence.iterdir()}
+    assert "::error file=service/trace.ndjson," in done.stderr
+    assert '"uri": "service/trace.ndjson"' in Path(outputs["sarif"]).read_text()
+
+
+def test_the_action_has_no_sarif_to_upload_without_results(tmp_path, runner):
+    (runner / "kubeproof").symlink_to(sys.prefix)
+    done, outputs = run_step("verify", tmp_path, runner, ARGUMENTS="", EVIDENCE=str(tmp_path))
+    assert (done.returncode, outputs) == (3, {})
+
+
+def test_the_cached_environment_depends_on_the_action_and_the_packages(tmp_path, runner):
+    source = tmp_path / "action/impl/raft.py"
+    source.parent.mkdir(parents=True)
+    source.write_text("one")
+
+    def identify(packages=""):
+        return run_step("prepare", tmp_path, runner, GITHUB_ACTION_PATH=str(tmp_path / "action"), PACKAGES=packages)[1]["digest"]
+
+    first = identify()
+    source.write_text("one")
+    assert identify() == first
+    assert identify("raftos") != first
+    source.write_text("two")
+    assert identify() != first
+
+
+@pytest.mark.parametrize(("packages", "installed"), [("", []), ("a\n./b", ["a ./b"])])
+def test_a_cached_environment_gets_only_the_further_packages(packages, installed, tmp_path, runner):
+    python = runner / "kubeproof/bin/python"
+    python.parent.mkdir(parents=True)
+    python.write_text('#!/bin/sh\necho "$*" >> calls\n')
+    python.chmod(0o755)
+    done, _ = run_step("install", tmp_path, runner, PYTHON="false", PACKAGES=packages, IS_CACHED="true")
+    assert (done.returncode, re.findall("install -q (.*)", (tmp_path / "calls").read_text())) == (0, installed)
 
 
 def test_the_shell_never_parses_an_input() -> None:
