@@ -8,6 +8,8 @@ from datetime import UTC, datetime
 from operator import attrgetter
 from typing import NamedTuple
 
+from msgspec import Struct
+
 from kubeproof.conformance.systems.kubernetes.logs.facts import Request
 
 CLOCKS_DIFFER_S = 3.0
@@ -74,8 +76,7 @@ class Window(NamedTuple):
         return self.before.at - 1 if self.before else None
 
 
-@dataclass(slots=True)
-class Moment:
+class Moment(Struct, gc=False):
     """A change was made between the start of one write and the end of another, which may be its own."""
 
     after: Request | None

@@ -14,6 +14,8 @@ from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts, to
 EVENTS = "events"
 """Events are often kept in another etcd, so their versions are not compared with those of other resources."""
 NODE_LEASES = "kube-node-lease"
+IN_NODE_LEASES = f"{NODE_LEASES}/"
+"""How the name of a node's Lease begins."""
 TERMINAL = ("Succeeded", "Failed")
 """The phases in which a pod uses no resources any more."""
 

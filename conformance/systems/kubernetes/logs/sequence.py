@@ -57,10 +57,10 @@ class Sequencer:
     def pass_write(self, request: Request) -> None:
         """A request has certainly made the next version."""
         # A patch that changes nothing returns an old version, and a watch has no times. This request bounds both.
-        for waiting in self._untimed:
+        while self._untimed:
+            waiting = self._untimed.pop()
             if waiting.time > request.ended:
                 waiting.time = request.began
-        self._untimed.clear()
         until, clocks = self._responded - RESPONSE_S, self._logs.clocks
         self._responded = clocks.now - CLOCKS_DIFFER_S - clocks.shown_s
         while self._waiting and self._waiting[0].time <= until:

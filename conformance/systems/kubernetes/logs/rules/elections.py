@@ -6,7 +6,7 @@ from functools import partial
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Moment, seconds_between, time_text
 from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import NODE_LEASES, Lease, LeaseSpec
+from kubeproof.conformance.systems.kubernetes.logs.objects import IN_NODE_LEASES, Lease, LeaseSpec
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.tenures import Line, Tenure
 
@@ -21,9 +21,10 @@ class Elections(Rule):
         self._tenures: dict[str, Tenure] = {}
 
     def changed(self, version: Version, known: Version | None) -> None:
-        new, life = election_in(version), version.life
+        new = election_in(version)
         if new is None or not version.exists:
             return
+        life = version.life
         begin, self._moments[life] = self._moments.get(life), self.clocks.moment(version.write)
         holder = new.holder_identity or ""
         self._note_tenure(version, new, holder)
@@ -112,11 +113,12 @@ class Elections(Rule):
 def election_in(version: Version) -> LeaseSpec | None:
     """The spec of a Lease for which processes compete. Others, such as those of nodes, only tell that their holder is alive."""
     lease = version.object
-    if not isinstance(lease, Lease):
+    if type(lease) is not Lease:
         return None
     if lease.spec.lease_transitions is not None:
         return lease.spec
+    if version.life.name.startswith(IN_NODE_LEASES):
+        return None
     # An API server names its Lease after itself, and overwrites the holder as soon as it has restarted.
-    namespace, _, name = version.life.name.partition("/")
-    is_heartbeat = namespace == NODE_LEASES or (lease.spec.holder_identity or "").partition("_")[0] == name
+    is_heartbeat = (lease.spec.holder_identity or "").partition("_")[0] == version.life.name.partition("/")[2]
     return None if is_heartbeat or not lease.spec.lease_duration_seconds else lease.spec
