@@ -288,6 +288,16 @@ def test_the_legend_has_only_what_is_drawn(tmp_path: Path) -> None:
     assert ">Orange bands are leaders. Each opens its line.<" in page
 
 
+def test_the_table_of_tests_makes_no_page_wider(browser: object, tmp_path: Path) -> None:
+    details = {name: [] for name in ("groups", "gaps", "denied", "accepted", "not_reached", "masks", "notes", "hazards")}
+    row = dict.fromkeys(("tests", "hold", "hazards", "failed", "compared", "agree"), 1) | {"fault": "stale-restart"}
+    result = Result("plan", "conform", Verdict.HOLDS, details={**details, "covered": "", "table": [row]})
+    page, errors = opened(browser, write(tmp_path / "page.html", result), width=380)
+    assert "stale-restart" in page.inner_text(".tests")
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+    assert errors == []
+
+
 def test_the_notes_of_an_operator_appear_once(tmp_path: Path) -> None:
     details = {name: [] for name in ("groups", "gaps", "denied", "accepted", "not_reached", "masks")}
     result = Result("plan", "operator", Verdict.HOLDS, details={**details, "covered": "", "notes": ["a note"]})
