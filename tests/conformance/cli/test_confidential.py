@@ -117,6 +117,14 @@ def test_a_value_of_a_wrong_type_is_not_quoted(value):
     assert (code, "CANARY" in text or "73519" in text) == (3, False), text
 
 
+def test_a_variable_in_the_form_of_compose_is_not_quoted():
+    workload = build_workload()
+    workload["spec"]["template"]["spec"]["containers"][0]["env"] = ["PASSWORD=CANARY"]
+    Path("new.json").write_text(json.dumps(workload))
+    code, text = invoke("manifests", "new.json")
+    assert (code, "CANARY" in text) == (3, False), text
+
+
 def test_schedule_writes_no_value():
     node = {"apiVersion": "v1", "kind": "Node", "metadata": {"name": "a"}, "status": {"allocatable": {"pods": "1"}}}
     Path("node.json").write_text(json.dumps(node))

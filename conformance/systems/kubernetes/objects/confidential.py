@@ -11,6 +11,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json
 NAMED_VALUES = frozenset({"env", "envs", "envVars", "extraEnv", "extraEnvs", "extraEnvVars", "httpHeaders"})
 """The lists whose items have a name and a value. In custom resources they may also be maps, or lists of NAME=VALUE."""
 COMMAND_LINES = frozenset({"args", "command", "extraArgs"})
+FIELDS = NAMED_VALUES | COMMAND_LINES
 DATA = frozenset({"data", "binaryData", "stringData"})
 COPY = re.compile(r"last-applied|last-handled|/original$|/applied$")
 """The annotations in which kubectl, kopf, kapp and Rancher keep a copy of the whole object."""
@@ -26,9 +27,9 @@ def find_confidential(keys: Sequence[str]) -> Field | None:
     parent, last = ("", "", *keys)[-2:]
     if LABELS.search(parent):
         return None
-    if (parent in NAMED_VALUES | COMMAND_LINES and last != "name") or (parent == "annotations" and COPY.search(last)):
+    if (parent in FIELDS and last != "name") or (parent == "annotations" and COPY.search(last)):
         return parent, last
-    return (last,) if last in COMMAND_LINES else None
+    return (last,) if last in FIELDS else None
 
 
 class Concealer:
@@ -58,7 +59,9 @@ class Concealer:
             return {key: self._conceal(each, (*keys[-1:], key)) for key, each in value.items()}
         if isinstance(value, list):
             return [self._conceal(each, keys, is_item=True) for each in value]
-        field = keys[-1:] if is_item and keys[-1] in NAMED_VALUES else find_confidential(keys)
+        if keys[-1] in NAMED_VALUES and not is_item and FIELDS.isdisjoint(keys[:-1]):  # as in `env: production`
+            return value
+        field = find_confidential(keys)
         return self._replace(value) if field and not self._is_needed(field) else value
 
     def _replace(self, text: Any) -> Any:
