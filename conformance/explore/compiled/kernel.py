@@ -132,7 +132,7 @@ def expand_simple(
         if not stop:
             number = todo[at]
             at += 1
-            end = collect_simple(world, rows[number], reached[number], number, steps, moves, asks, batch, seen, pending)
+            end = collect_simple(world, rows[number], reached[number], number, steps, moves, asks, batch, pending)
             if end >= 0:
                 known = batch.tally[KNOWN]
                 for each in range(known):

@@ -14,8 +14,8 @@ Many successors are visited anyway. They are counted, but not looked up:
   take one of the component with the highest number. If it were left out, the last two steps could change places, and a component
   with a higher number would take the last step to T. (Under symmetry, components have no fixed numbers, so nothing is left out.)
 
-The table of fingerprints is much larger than the processor's caches. A successor's line of the table is therefore fetched as
-soon as its fingerprint is known, and read only when the batch is full.
+The table of fingerprints is much larger than the processor's caches. The lines of a whole batch are therefore fetched in a loop
+of their own, in which the processor's look-ups of their pages overlap.
 """
 
 from __future__ import annotations
@@ -75,7 +75,6 @@ def collect(
     moves: Moves,
     asks: Asks,
     batch: Successors,
-    seen: Fingerprints,
     pending: Any,
 ) -> int:
     """Add the successors of one row to the batch. Returns its new length, -1 if a local step is missing."""
@@ -106,9 +105,7 @@ def collect(
             left = steps.after_cost[budget, np.uint32((moves.events[event, 0] >> COST_SHIFT) & _BYTE)]
             if left >= 0:
                 room = room_before if component < last else 0
-                pending = add_step(
-                    world, row, end, room, number, steps, moves.events, event, -1, left, total, batch, seen, pending
-                )
+                pending = add_step(world, row, end, room, number, steps, moves.events, event, -1, left, total, batch, pending)
             else:
                 note_dropped(batch, -left)
     for place in range(components + 1, end):
@@ -125,9 +122,7 @@ def collect(
         was_sent_before = place <= components + NEW_MAX and reached >> (NEW_SHIFT + place - components - 1) & 1 == 0
         if moves.received[slot, 0] & _STEP != 0:
             room = room_before if was_sent_before and steps.destination[message] < last else 0
-            pending = add_step(
-                world, row, end, room, number, steps, moves.received, slot, place, budget, total, batch, seen, pending
-            )
+            pending = add_step(world, row, end, room, number, steps, moves.received, slot, place, budget, total, batch, pending)
         for loss in range(2):
             cost = world.duplicate_cost if loss else world.drop_cost
             if cost < 0:
@@ -146,7 +141,7 @@ def collect(
             least = total + sign * steps.message_words[message, 0]
             if world.images > 1:
                 least = least_image(least, batch.sums, steps.message_words, message, 0, sign)
-            pending = add(steps, number, DOUBLED if loss else DROPPED, place, left, least, batch, seen, pending)
+            pending = add(steps, number, DOUBLED if loss else DROPPED, place, left, least, batch, pending)
     return pending if complete else -1
 
 
@@ -218,7 +213,6 @@ def add_step(
     left: Any,
     total: Any,
     batch: Successors,
-    seen: Fingerprints,
     pending: Any,
 ) -> Any:
     """Add the successor after a local step for the message at `place`, -1 for an event of the component.
@@ -242,7 +236,7 @@ def add_step(
         return pending
     if world.images > 1:
         least = least_image(least, batch.sums, moves, move, 1, _PLUS)
-    return add(steps, number, step, place, left, least, batch, seen, pending)
+    return add(steps, number, step, place, left, least, batch, pending)
 
 
 @inlined
@@ -254,13 +248,10 @@ def add(
     left: Any,
     least: Any,
     batch: Successors,
-    seen: Fingerprints,
     pending: Any,
 ) -> Any:
-    """Add a successor, and fetch its line of the table of fingerprints."""
-    word = fingerprint(least + steps.budget_words[left])
-    fetch(seen, word)
-    batch.word[pending] = word
+    """Add a successor to the batch."""
+    batch.word[pending] = fingerprint(least + steps.budget_words[left])
     batch.origin[pending, ROW] = number
     batch.origin[pending, STEP] = step
     batch.origin[pending, PLACE] = place
@@ -287,6 +278,8 @@ def keep_new(
     count: int,
 ) -> int:
     """Record the fingerprints of a batch, and build the rows of new states. Returns the number of new states so far."""
+    for entry in range(pending):
+        fetch(seen, fingerprints[entry])
     few = 0
     for entry in range(pending):
         taken[max(origin[entry, STEP], 0)] += 1
