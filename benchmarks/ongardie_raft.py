@@ -269,9 +269,9 @@ def model(term_max: int = 2, log_max: int = 2, *, symmetry: bool = False) -> Mod
         budgets={DROP: None},
         symmetry=Symmetry(tuple(SERVERS), rename) if symmetry else None,
         always=(
-            Property("election_safety", "No two servers lead the same term.", election_safety, 2),
-            Property("log_matching", "Logs that share an entry are identical up to it.", log_matching, 2),
-            Property("state_machine_safety", "Servers agree on what is committed.", state_machine_safety, 2),
+            Property("election_safety", "No two servers lead the same term.", election_safety, 2, ascending=True),
+            Property("log_matching", "Logs that share an entry are identical up to it.", log_matching, 2, ascending=True),
+            Property("state_machine_safety", "Servers agree on what is committed.", state_machine_safety, 2, ascending=True),
         ),
     )
 

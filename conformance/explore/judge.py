@@ -15,7 +15,7 @@ from kubeproof.conformance.explore.compiled.judging import add_new, unjudged
 from kubeproof.conformance.explore.compiled.tables import CHANGED_MANY, Asked, Ints, Words
 from kubeproof.conformance.explore.growing import Keys
 from kubeproof.conformance.explore.numbering import Numbering
-from kubeproof.conformance.explore.predicates import has_result, size_of
+from kubeproof.conformance.explore.predicates import has_result, is_always, size_of
 from kubeproof.conformance.explore.system import Eventually, Model, Property, Recoverable
 
 AT_ONCE = 1 << 14
@@ -133,19 +133,21 @@ class Judge(Combinations):
     def note(self, question: Question) -> None:
         """Check combinations of local states."""
         known = self._ids.states
-        states = [*zip(*[[known[local] for local in column] for column in question.locals.T.tolist()], strict=True)]
+        columns = [[known[local] for local in column] for column in question.locals.T.tolist()]
+
+        def find(wanted: Property, result: bool) -> list[bool]:
+            if is_always(wanted, not result, columns):
+                return []
+            return has_result(wanted, result, [*zip(*columns, strict=True)])
+
         if question.are_ends:
             assert self._deadlock is not None
-            self._check(DEADLOCK, has_result(self._deadlock, False, states), question)
+            self._check(DEADLOCK, find(self._deadlock, False), question)
             return
         size = question.locals.shape[1]
         for each in self._properties[size]:
-            self._check(each, has_result(each, False, states), question)
-        seen = {
-            each.id: question.depth
-            for each in self._witnesses[size]
-            if any(has_result(each, each.id not in self._observable, states))
-        }
+            self._check(each, find(each, False), question)
+        seen = {each.id: question.depth for each in self._witnesses[size] if any(find(each, each.id not in self._observable))}
         if seen:
             with self._lock:
                 self.witnessed = seen | self.witnessed

@@ -7,7 +7,8 @@ could never fail.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from itertools import permutations
+from itertools import permutations, repeat
+from operator import is_
 
 import numpy as np
 
@@ -44,3 +45,12 @@ def has_result(wanted: Property, result: bool, combinations: Sequence[Sequence[L
             others = results(wanted.id, wanted.holds, [[each[at] for at in order] for each in combinations])
             found = [one or other == result for one, other in zip(found, others, strict=True)]
     return found
+
+
+def is_always(wanted: Property, result: bool, columns: Sequence[Sequence[Local]]) -> bool:
+    """Whether the property returns this very object for all combinations, which have one column for each position.
+
+    This is the usual case, and takes a third of the time of `has_result`. StopIteration lowers the count, too.
+    """
+    orders = [columns] if wanted.components is None or wanted.ascending else permutations(columns)
+    return all(sum(map(is_, map(wanted.holds, *order), repeat(result))) == len(order[0]) for order in orders if order)
