@@ -129,6 +129,9 @@ benchmark: setup  ## measure speed and memory (benchmarks/README.md)
 mutants: setup  ## plant mistakes in impl/, and count those that the shipped checks find (MUTANTS='--count 5 --package raft')
 	$(RUN) benchmarks.mutants.coverage
 	$(RUN) benchmarks.mutants $(MUTANTS)
+ifndef MUTANTS
+	for table in benchmarks/mutants/*wakeups.tsv; do $(RUN) benchmarks.mutants --table $$table || exit 1; done
+endif
 
 LOCK := uv pip compile -q --universal --generate-hashes --no-annotate --no-header --python-version 3.11
 

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import gc
+import sys
+from importlib import import_module
+from pathlib import Path
 
 import pytest
 
-from benchmarks.mutants.coverage import Covered
-from benchmarks.mutants.mutations import Mutation, generated
+from benchmarks.mutants.coverage import IMPORTS, Covered
+from benchmarks.mutants.mutations import Mutation, apply, generated, listed
 from benchmarks.mutants.statements import ROOT
 from benchmarks.mutants.trial import Fate, covering, trial
-from kubeproof.impl.controllers import zones
 
 PATH = "impl/controllers/zones.py"
 MUTATION = Mutation.of(PATH, "if down and down == len(are_ready):", "if False:")
@@ -26,29 +28,70 @@ def test_generated_mutants_are_different_programs() -> None:
 
 
 def outage() -> str:
+    zones = import_module(MUTATION.module)
     return "" if zones.state_of([False], zones.Options()) == zones.FULL else "no outage"
 
 
+def forget(mutation: Mutation, monkeypatch: pytest.MonkeyPatch) -> None:
+    import_module(mutation.module)
+    monkeypatch.delitem(sys.modules, mutation.module)
+
+
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
-def test_fates() -> None:
-    checks = {"finds": outage, "misses": lambda: "", "crashes": lambda: str(1 / 0)}
-    fates = {name: trial(MUTATION, checks, {name: Covered(1, EXECUTED)}, 10).fate for name in checks}
-    assert fates == {"finds": Fate.FOUND, "misses": Fate.SURVIVED, "crashes": Fate.CRASHED}
-    assert trial(MUTATION, checks, {"finds": Covered(1, {})}, 10).fate is Fate.NOT_EXECUTED
-    assert trial(MUTATION, checks, {"finds": Covered(1, EXECUTED)}, -1).fate is Fate.UNDECIDED
+def test_fates(monkeypatch: pytest.MonkeyPatch) -> None:
     assert outage() == ""
+    forget(MUTATION, monkeypatch)
+    checks = {"finds": outage, "misses": lambda: "", "crashes": lambda: str(1 / 0)}
+    fates = {name: trial(MUTATION, checks.copy, {name: Covered(1, EXECUTED)}, 10).fate for name in checks}
+    assert fates == {"finds": Fate.FOUND, "misses": Fate.SURVIVED, "crashes": Fate.CRASHED}
+    assert trial(MUTATION, checks.copy, {"finds": Covered(1, {})}, 10).fate is Fate.NOT_EXECUTED
+    assert trial(MUTATION, checks.copy, {"finds": Covered(1, EXECUTED)}, -1).fate is Fate.UNDECIDED
+    assert MUTATION.module not in sys.modules
 
 
 @pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
 def test_a_mutant_that_was_not_applied_has_not_survived() -> None:
-    checks, covered = {"finds": outage}, {"finds": Covered(1, EXECUTED)}
+    import_module(MUTATION.module)
+    outcome = trial(MUTATION, lambda: {"finds": outage}, {"finds": Covered(1, EXECUTED)}, 10)
+    assert outcome == (Fate.UNDECIDED, f"{PATH} is imported already")
+
+
+def test_a_mutation_applies_to_frozen_functions_and_must_change_one() -> None:
+    import_module(MUTATION.module)
     gc.freeze()
-    try:
-        assert trial(MUTATION, checks, covered, 10).fate is Fate.FOUND
-    finally:
-        gc.unfreeze()
-    same = Mutation.of(PATH, "down and down ==", "down and down ==")
-    assert trial(same, checks, covered, 10) == (Fate.UNDECIDED, f"{PATH}:{same.line}: the mutation changes no function")
+    replaced = apply(MUTATION)
+    found = outage()
+    for function, code in replaced:
+        function.__code__ = code
+    assert found == "no outage"
+    with pytest.raises(ValueError, match="the mutation changes no function"):
+        apply(Mutation.of(PATH, "down and down ==", "down and down =="))
+
+
+@pytest.mark.filterwarnings("ignore:.*multi-threaded.*:DeprecationWarning")
+def test_a_declaration_is_mutated_and_tried_against_the_checks_of_its_file(monkeypatch: pytest.MonkeyPatch) -> None:
+    mutation = Mutation.of("impl/controllers/ttl_after_finished.py", "(Watched(JOBS),)", "()")
+    forget(mutation, monkeypatch)
+
+    def watches() -> str:
+        return "" if import_module(mutation.module).TTL_AFTER_FINISHED.watches else "no watch"
+
+    covered = {"other": Covered(0, EXECUTED), "own": Covered(1, {mutation.path: [1]})}
+    assert trial(mutation, lambda: {"own": watches}, covered, 10) == (Fate.FOUND, "own: no watch")
+
+
+def test_a_statement_that_an_import_executes_concerns_the_checks_of_its_file() -> None:
+    covered = {"own": Covered(1, {PATH: [1]})}
+    assert covering(MUTATION, covered) == []
+    assert covering(MUTATION, covered | {IMPORTS: Covered(0, EXECUTED)}) == ["own"]
+
+
+@pytest.mark.parametrize("table", sorted((ROOT / "benchmarks/mutants").glob("*wakeups.tsv")), ids=lambda path: path.stem)
+def test_the_lost_wake_ups_still_fit_the_source(table: Path) -> None:
+    mutations = listed(table)
+    assert len({*mutations}) == 20
+    for mutation in mutations:
+        compile(mutation.source, mutation.path, "exec")
 
 
 def test_families_of_checks_share_the_time() -> None:

@@ -9,7 +9,6 @@ from pathlib import Path
 from random import Random
 
 from benchmarks.mutants import coverage
-from benchmarks.mutants.checks import EXPLORE, checks, warm_up
 from benchmarks.mutants.mutations import Mutation, generated, listed
 from benchmarks.mutants.statements import Lines, all_statements
 from benchmarks.mutants.trial import Fate, trial
@@ -41,22 +40,23 @@ def main() -> None:
     parser.add_argument("--table", type=Path, help="try the mutants of this file instead, such as benchmarks/mutants/unsafe.tsv")
     parser.add_argument("--seconds", type=float, default=60, help="processor time after which no check of a mutant starts")
     options = parser.parse_args()
-    statements, measured, shipped = all_statements(), coverage.read(), checks()
-    warm_up()
+    statements, measured = all_statements(), coverage.read()
     fates = {package: Counter[Fate]() for package in options.package or PACKAGES}
     if options.table:
         mutations = [mutation for mutation in listed(options.table) if mutation.package in fates]
     else:
         mutations = [mutation for package in fates for mutation in sample(package, statements, options.count, options.seed)]
     for mutation in mutations:
-        fate, reason = trial(mutation, shipped, measured, options.seconds)
+        fate, reason = trial(mutation, coverage.load_checks, measured, options.seconds)
         fates[mutation.package][fate] += 1
         print(f"{fate}{reason and f' ({reason})'}: {mutation}", flush=True)
     print(_row("package", *Fate, "score", "explored", "executed"))
     for package, counts in fates.items():
         score = (counts[Fate.FOUND] + counts[Fate.CRASHED]) / max(1, counts.total())
-        shares = score, executed(package, statements, measured, EXPLORE), executed(package, statements, measured)
+        shares = score, executed(package, statements, measured, coverage.EXPLORE), executed(package, statements, measured)
         print(_row(package, *(counts[fate] for fate in Fate), *(f"{share:.0%}" for share in shares)))
+    total = sum(fates.values(), Counter[Fate]())
+    print(_row("all", *(total[fate] for fate in Fate)))
 
 
 def _row(first: str, *others: object) -> str:

@@ -6,16 +6,16 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
 
+from benchmarks.mutants.coverage import EXPLORE
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import checked
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios import verify
-from kubeproof.conformance.scenarios.explore import NOT_AS_PINNED, NOT_WITNESSED, explore
+from kubeproof.conformance.scenarios.explore import NOT_AS_PINNED, NOT_WITNESSED
 from kubeproof.conformance.scenarios.scenario import load, shipped
 from kubeproof.conformance.systems.raft.interaction import run_file
 from kubeproof.conformance.systems.raft.simulation import simulate_varied
 
-EXPLORE = "explore"
 SEEDS = 20
 """Those of `verify --quick`."""
 
@@ -34,12 +34,6 @@ def checks() -> Mapping[str, Callable[[], str]]:
     }
     explorations = {f"{EXPLORE}/{path.stem.partition('-')[0]}/{path.stem}": partial(_explored, path) for path in shipped()}
     return {name: partial(_violation, judge) for name, judge in judges.items()} | explorations
-
-
-def warm_up() -> None:
-    """Load the compiled search and the modules of a cluster, so that no mutant has to: its time would run out."""
-    for name in ("register", "raft-read-alone", "scripted-limits"):
-        explore(name, (), Limits())
 
 
 def _violation(judge: Callable[[Limits], Result]) -> str:

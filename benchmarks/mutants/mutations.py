@@ -1,14 +1,16 @@
-"""One-line mistakes in impl/: how they are generated, and how one is applied to the modules of a running process."""
+"""One-line mistakes in impl/: how they are generated, and how one gets into a process, before or after its import."""
 
 from __future__ import annotations
 
 import ast
 import csv
 import gc
-from collections.abc import Iterator
+import sys
+from collections.abc import Iterator, Sequence
 from importlib import import_module
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
-from types import CodeType, FunctionType
+from types import CodeType, FunctionType, ModuleType
 from typing import NamedTuple
 
 from benchmarks.mutants.statements import ROOT, statements
@@ -48,8 +50,20 @@ class Mutation(NamedTuple):
         return self.path.split("/")[1]
 
     @property
+    def module(self) -> str:
+        """The name under which the file is imported."""
+        return "kubeproof." + self.path.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+
+    @property
+    def source(self) -> str:
+        """The mutated file."""
+        lines = (ROOT / self.path).read_text().splitlines()
+        lines[self.line - 1] = self.text
+        return "\n".join(lines)
+
+    @property
     def statement(self) -> int:
-        """The first line of the innermost statement that contains the line."""
+        """The first line of the innermost statement that contains the line, or 0 outside of functions."""
         found = statements(ast.parse((ROOT / self.path).read_text()))
         return max((node.lineno for node in found if node.lineno <= self.line <= (node.end_lineno or 0)), default=0)
 
@@ -101,14 +115,40 @@ def _text(node: ast.expr) -> str:
     return f"({ast.unparse(node)})"
 
 
+def import_mutated(mutation: Mutation) -> None:
+    """Import a module as if its file were edited. Unlike `apply`, this also changes the values that imports compute."""
+    if mutation.module in sys.modules:
+        raise ValueError(f"{mutation.path} is imported already")
+    sys.meta_path.insert(0, _Finder(mutation))
+    import_module(mutation.module)
+
+
+class _Finder:
+    def __init__(self, mutation: Mutation) -> None:
+        self._mutation = mutation
+
+    def find_spec(self, name: str, path: Sequence[str] | None, _target: ModuleType | None = None) -> ModuleSpec | None:
+        spec = PathFinder.find_spec(name, path) if name == self._mutation.module else None
+        if spec is not None and spec.origin is not None:
+            spec.loader = _Loader(name, spec.origin, self._mutation.source)
+        return spec
+
+
+class _Loader(SourceFileLoader):
+    def __init__(self, name: str, path: str, source: str) -> None:
+        super().__init__(name, path)
+        self._source = source
+
+    def get_code(self, _name: str | None) -> CodeType:
+        return compile(self._source, self.path, "exec", dont_inherit=True)
+
+
 def apply(mutation: Mutation) -> list[tuple[FunctionType, CodeType]]:
     """Give the functions of a module their mutated code, wherever they are referenced. Returns them with the code they had."""
-    module = import_module("kubeproof." + mutation.path.removesuffix(".py").removesuffix("/__init__").replace("/", "."))
+    module = import_module(mutation.module)
     file = str(module.__file__)
-    lines = (ROOT / mutation.path).read_text().splitlines()
-    lines[mutation.line - 1] = mutation.text
     codes: dict[tuple[str, int], list[CodeType]] = {}
-    for code in _nested(compile("\n".join(lines), file, "exec", dont_inherit=True)):
+    for code in _nested(compile(mutation.source, file, "exec", dont_inherit=True)):
         codes.setdefault((code.co_qualname, code.co_firstlineno), []).append(code)
     gc.unfreeze()  # get_referrers omits frozen objects, so no function would be mutated
     functions = [found for found in gc.get_referrers(vars(module)) if isinstance(found, FunctionType)]

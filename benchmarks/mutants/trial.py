@@ -7,17 +7,17 @@ import signal
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from enum import StrEnum
 from multiprocessing.connection import Connection
 from typing import NamedTuple
 
-from benchmarks.mutants.coverage import Covered
-from benchmarks.mutants.mutations import Mutation, apply
+from benchmarks.mutants.coverage import IMPORTS, Covered
+from benchmarks.mutants.mutations import Mutation, import_mutated
 from kubeproof.conformance.run.collector import collecting_seldom
 
-SLOWER, GRACE_S = 3, 1
-"""A check is given up when it takes so many times as long as without the mutation, and so much more."""
+SLOWER, GRACE_S = 3, 5
+"""A check is given up when it takes so many times as long as without the mutation, and so much more to load the search."""
 
 
 class Fate(StrEnum):
@@ -42,26 +42,32 @@ class _TooSlow(BaseException):
 
 
 def covering(mutation: Mutation, coverage: Mapping[str, Covered]) -> list[str]:
-    """Return the checks that execute the statement: the cheapest first, with an equal share of the time for each family."""
+    """Return the checks that execute the statement: the cheapest first, with an equal share of the time for each family.
+
+    What an import executes, such as the declaration of a controller, may matter to any check that executes its file.
+    """
     statement, spent, order = mutation.statement, Counter[str](), {}
+    is_imported = not statement or (IMPORTS in coverage and statement in coverage[IMPORTS].lines.get(mutation.path, ()))
     for name in sorted(coverage, key=lambda name: coverage[name].seconds):
-        if statement in coverage[name].lines.get(mutation.path, ()):
+        executed = coverage[name].lines.get(mutation.path, ())
+        if name != IMPORTS and (statement in executed or (is_imported and executed)):
             family = name.rpartition("/")[0]
             order[name] = spent[family] = spent[family] + round(1000 * coverage[name].seconds)
     return sorted(order, key=order.__getitem__)
 
 
-def trial(
-    mutation: Mutation, checks: Mapping[str, Callable[[], str]], coverage: Mapping[str, Covered], seconds: float
-) -> Outcome:
-    """Return the fate of a mutant. No further check starts after so many seconds of processor time."""
-    chosen = [(name, checks[name], coverage[name].seconds) for name in covering(mutation, coverage)]
+Checks = Mapping[str, Callable[[], str]]
+
+
+def trial(mutation: Mutation, load: Callable[[], Checks], coverage: Mapping[str, Covered], seconds: float) -> Outcome:
+    """Return the fate of a mutant, whose module only `load` may import. No check starts after so much processor time."""
+    chosen = {name: coverage[name].seconds for name in covering(mutation, coverage)}
     if not chosen:
         return Outcome(Fate.NOT_EXECUTED)
     fork = multiprocessing.get_context("fork")
     ours, theirs = fork.Pipe(duplex=False)
     with tempfile.TemporaryDirectory() as folder:
-        child = fork.Process(target=_in_child, args=(theirs, folder, mutation, chosen, seconds))
+        child = fork.Process(target=_in_child, args=(theirs, folder, mutation, load, chosen, seconds))
         child.start()
         theirs.close()
         try:
@@ -72,33 +78,37 @@ def trial(
     return outcome
 
 
-Chosen = Sequence[tuple[str, Callable[[], str], float]]
-"""Checks with their names and their usual seconds."""
+Chosen = Mapping[str, float]
+"""The names of checks in their order, each with its usual seconds."""
 
 
-def _in_child(parent: Connection, folder: str, mutation: Mutation, chosen: Chosen, seconds: float) -> None:
+def _in_child(
+    parent: Connection, folder: str, mutation: Mutation, load: Callable[[], Checks], chosen: Chosen, seconds: float
+) -> None:
     def give_up(*_: object) -> None:
         raise _TooSlow
 
     tempfile.tempdir = folder  # for counterexamples
     signal.signal(signal.SIGPROF, give_up)
     try:
-        apply(mutation)
+        import_mutated(mutation)
     except ValueError as error:
         parent.send(Outcome(Fate.UNDECIDED, str(error)))
     else:
         with collecting_seldom():  # as `verify` does
-            parent.send(_first_finding(chosen, seconds))
+            parent.send(_first_finding(load, chosen, seconds))
 
 
-def _first_finding(chosen: Chosen, seconds: float) -> Outcome:
+def _first_finding(load: Callable[[], Checks], chosen: Chosen, seconds: float) -> Outcome:
+    checks = load()
+    end = time.process_time() + seconds
     outcome = Outcome(Fate.SURVIVED)
-    for name, check, usual_s in chosen:
-        if time.process_time() > seconds:
+    for name, usual_s in chosen.items():
+        if time.process_time() > end:
             return Outcome(Fate.UNDECIDED, f"no time for {name}")
         try:
             signal.setitimer(signal.ITIMER_PROF, SLOWER * usual_s + GRACE_S)
-            found = check()
+            found = checks[name]()
         except _TooSlow:
             outcome = Outcome(Fate.UNDECIDED, f"{name} takes too long")
             continue
