@@ -99,7 +99,7 @@ test-lowest: setup  ## run the quick tests with the lowest admitted versions of 
 	$(LOWEST)/bin/python -m pytest -q $(filter-out tests/impl/%,$(FAST))
 
 NEWEST := .venv/newest
-NEWEST_PYTHON ?= python3.14
+NEWEST_PYTHON ?= python3.15
 
 test-newest: setup  ## run the quick tests on the newest supported Python (NEWEST_PYTHON=path)
 	$(NEWEST_PYTHON) -m venv --clear $(NEWEST)
