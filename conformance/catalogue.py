@@ -146,6 +146,7 @@ SUBJECTS = (
             "kubelets": "conformance.systems.kubernetes.refinement.failover.pods:KUBELETS",
             "replica_set": "conformance.systems.kubernetes.refinement.failover.replica_set:REPLICA_SET",
             "scheduling": "conformance.systems.kubernetes.refinement.failover.pods:SCHEDULING",
+            "stateful_set": "conformance.systems.kubernetes.refinement.failover.stateful_set:STATEFUL_SET",
             "surge": "conformance.systems.kubernetes.refinement.surge:OF_FAILOVER",
         },
     ),

@@ -50,17 +50,14 @@ def fair_component(component: Ints, source: Ints, target: Ints, classes: Ints) -
     fair = np.zeros(len(sizes), np.bool_)
     fair[component[source[stays]]] = True
     concerned = begins & (classes >= 0)
-    possible = _distinct(component[source[concerned]], classes[concerned], source[concerned])
-    kinds, times = np.unique(possible[:, :2], axis=0, return_counts=True)
-    done = set(map(tuple, _distinct(component[source[stays]], classes[stays]).tolist()))
-    for number, class_ in kinds[times == sizes[kinds[:, 0]]].tolist():
-        if (number, class_) not in done:
-            fair[number] = False
+    width = np.array([classes.max(initial=0) + 1], np.int64)
+    possible = np.unique(source[concerned] * width + classes[concerned])
+    # A pair of a component and a class is one number, since numpy sorts numbers many times faster than rows.
+    pairs, times = np.unique(component[possible // width] * width + possible % width, return_counts=True)
+    is_done = stays & concerned
+    neglected = np.setdiff1d(pairs[times == sizes[pairs // width]], component[source[is_done]] * width + classes[is_done])
+    fair[neglected // width] = False
     return int(np.argmax(fair)) if fair.any() else None
-
-
-def _distinct(*columns: Ints) -> Ints:
-    return np.unique(np.stack(columns, axis=1), axis=0)
 
 
 def duties(members: Marks, source: Ints, target: Ints, classes: Ints) -> list[Duty]:

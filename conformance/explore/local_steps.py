@@ -259,6 +259,10 @@ class LocalSteps:
         if number != NOT_ENABLED and number < len(taken) and taken[number]:
             yield self._taken(local, cause, number)
 
+    def decode(self, number: int, local: int, message: int) -> Transition:
+        """Return the step with this number, which a local state takes for a message, or for an event if that is negative."""
+        return self._taken(local, Event(self.kinds[number][0]) if message < 0 else self.ids.messages[message].message, number)
+
     def _taken(self, local: int, cause: Event | Message, number: int) -> Transition:
         component, before = self.ids.locals[local]
         state, sends, sent, *_, cuts = self._steps.array[number].tolist()

@@ -1,19 +1,15 @@
-"""The graph of a small model in the plain semantics, with the local steps of each edge, and the search for fair runs in it."""
+"""The graph of a small model, or of one path, in the plain semantics."""
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import cached_property
-from itertools import pairwise
 from typing import NamedTuple
 
 import numpy as np
 
 from kubeproof.conformance.explore import plain
-from kubeproof.conformance.explore.compiled.graph import by_source, components, reachable, way_between
-from kubeproof.conformance.explore.compiled.tables import Ints
-from kubeproof.conformance.explore.fairness import Duty, Marks, duties, fair_component, round_trip
+from kubeproof.conformance.explore.fair_graph import OUTSIDE, Edges, FairGraph, FairRun, Runs
 from kubeproof.conformance.explore.graph import Way
 from kubeproof.conformance.explore.interning import Interned
 from kubeproof.conformance.explore.liveness import Lasso
@@ -21,19 +17,9 @@ from kubeproof.conformance.explore.plain import GlobalState, Move
 from kubeproof.conformance.explore.system import Action, Event, Local, Message, Model, Step, System, Transition, budgets_of
 from kubeproof.conformance.run.limits import Limits
 
-OUTSIDE = -1
-"""The target of an edge that leaves the graph."""
-
-
-class TooLarge(Exception):
-    """A graph has more states than it may have."""
-
 
 class Edge(NamedTuple):
-    """A move from a state, both by their numbers. `steps` are the numbers of its local steps.
-
-    A move that a bound has `dropped` has no action. One that takes from a budget `is_fault`, unless that is the budget of time.
-    """
+    """A row of `Edges`. `steps` are the numbers of its local steps. A move that a bound has `dropped` has no action."""
 
     source: int
     target: int
@@ -44,25 +30,12 @@ class Edge(NamedTuple):
     dropped: str = ""
 
 
-class Runs(NamedTuple):
-    """The runs to look for: from a state in `begin` they stay in `inside` and on `allowed` edges, and return to `recurring`.
-
-    They are weakly fair to the `obligatory` edges. A run that ends counts as staying in its last state forever.
-    """
-
-    begin: Marks
-    inside: Marks
-    recurring: Marks
-    allowed: Marks
-    obligatory: Marks
-
-
 class _Memoized:
     """A system that computes each step once, and whose equal local states are one object."""
 
     def __init__(self, system: System, known: Iterable[Transition]) -> None:
         self._system = system
-        self._values = Interned[Hashable]()
+        self.values = Interned[Hashable]()
         self._numbers: dict[int, tuple[Hashable, int]] = {}
         self._events: dict[tuple[int, int], list[Event]] = {}
         self._steps: dict[tuple[int, int, int], Step | None] = {}
@@ -74,7 +47,7 @@ class _Memoized:
     def number(self, value: Hashable) -> int:
         """Return the number of a local state, an event or a message. Each object is hashed only once."""
         if id(value) not in self._numbers:
-            self._numbers[id(value)] = value, self._values.number(value)
+            self._numbers[id(value)] = value, self.values.number(value)
         return self._numbers[id(value)][1]
 
     def initial(self) -> Sequence[Local]:
@@ -99,45 +72,50 @@ class _Memoized:
         return self._steps[key]
 
 
-class StateGraph:
-    """States in breadth-first order, the edges from them, and the local steps of these. `known` steps are not computed again.
+class StateGraph(FairGraph):
+    """All reachable states in breadth-first order, or only those of a `way`. `known` steps are not computed again.
 
-    Fairness is finer than that of `Eventually`: events with different arguments, such as two keys of a work queue, are different
-    classes.
+    Raises LimitReached.
     """
 
-    def __init__(self, model: Model, known: Iterable[Transition] = ()) -> None:
+    def __init__(self, model: Model, limits: Limits, known: Iterable[Transition] = (), way: Way | None = None) -> None:
         self._system = _Memoized(model.system, known)
         self._model = replace(model, system=self._system)
         self.states: list[GlobalState] = []
-        self.edges: list[Edge] = []
-        self.steps: list[Transition] = []
+        self.moves: list[Edge] = []
+        self.steps = []
         self._state_numbers: dict[Hashable, int] = {}
         self._step_numbers: dict[tuple[int, int, int], int] = {}
         self._classes: dict[Hashable, int] = {}
         self._add(plain.first_state(model))
-
-    def explore(self, limits: Limits, states_max: int) -> None:
-        """Add all reachable states. Raises TooLarge or LimitReached."""
-        for source, state in enumerate(self.states):
-            limits.check()
-            if len(self.states) > states_max:
-                raise TooLarge
-            self.edges += self._expand(source, state, may_grow=True)
-
-    def follow(self, way: Way) -> None:
-        """Add only the states of a path."""
-        for _, state in way:
+        for _, state in way or ():
             self._add(state)
         for source, state in enumerate(self.states):
-            self.edges += self._expand(source, state, may_grow=False)
+            limits.check()
+            self.moves += self._expand(source, state, may_grow=way is None)
+        self.rows = np.array([[*map(self._system.number, state.locals)] for state in self.states], np.int32)
+        columns = np.array([(*move[:4], bool(move.dropped)) for move in self.moves], np.int32).reshape(-1, 5).T.copy()
+        self.edges = Edges(columns[0], columns[1], columns[2], columns[3] != 0, columns[4] != 0)
+        uses = np.array([(edge, step) for edge, move in enumerate(self.moves) for step in move.steps], np.int32).reshape(-1, 2)
+        self.uses = uses[:, 0], uses[:, 1]
 
-    def number(self, local: Local) -> int:
-        """Return a number that equal local states share."""
+    def number(self, _component: int, local: Local) -> int:
         return self._system.number(local)
 
+    def get_local(self, number: int) -> Local:
+        return self._system.values.values[number]
+
+    def name_bound(self, state: int) -> str | None:
+        return next((move.dropped for move in self.moves if move.source == state and move.dropped and not move.is_fault), None)
+
+    def make_lasso(self, run: FairRun, runs: Runs) -> Lasso:
+        entry, loop = ([self.moves[edge] for edge in self.choose_edges(states, runs)] for states in run)
+        way = self._find_way_to(run.entry[0]) + entry
+        return Lasso(*([(move.action, self.states[move.target]) for move in part if move.action] for part in (way, loop)))
+
     def _key(self, state: GlobalState) -> Hashable:
-        return *map(self.number, state.locals), GlobalState((), state.messages, ()) if state.messages else None, state.budgets
+        messages = GlobalState((), state.messages, ()) if state.messages else None
+        return *map(self._system.number, state.locals), messages, state.budgets
 
     def _add(self, state: GlobalState) -> int:
         number = self._state_numbers.setdefault(self._key(state), len(self.states))
@@ -152,80 +130,34 @@ class StateGraph:
                 continue
             is_fault = any(budget != self._model.time_budget for budget in budgets_of(move.costs))
             if isinstance(reached, str):
-                yield Edge(source, OUTSIDE, self._classify(move), is_fault, dropped=reached)
+                # A system that keeps its own budgets reports one that is used up as a bound.
+                is_fault |= reached in self._model.budgets and reached != self._model.time_budget
+                yield Edge(source, OUTSIDE, self._classify(state, move), is_fault, dropped=reached)
                 continue
             action, after = reached
             target = self._add(after) if may_grow else self._state_numbers.get(self._key(after), OUTSIDE)
-            yield Edge(source, target, self._classify(move), is_fault, action, (*self._number_steps(state, action),))
+            yield Edge(source, target, self._classify(state, move), is_fault, action, (*self._number_steps(state, action),))
 
-    def _classify(self, move: Move) -> int:
-        events = [(component, self.number(event)) for component, event in move.events]
+    def _classify(self, state: GlobalState, move: Move) -> int:
+        classify = self._model.classify
+        events = [(component, self._system.number(classify(state.locals[component], event))) for component, event in move.events]
         return self._classes.setdefault((move.name, move.under_way, *events), len(self._classes))
 
     def _number_steps(self, state: GlobalState, action: Action) -> Iterator[int]:
         locals_ = [*state.locals]
         for component, cause, step in action.taken:
-            key = component, self.number(locals_[component]), self.number(cause)
+            key = component, self._system.number(locals_[component]), self._system.number(cause)
             if key not in self._step_numbers:
                 self._step_numbers[key] = len(self.steps)
                 self.steps.append((component, locals_[component], cause, step))
             yield self._step_numbers[key]
             locals_[component] = step.state
 
-    # ---- fair runs
-
-    @cached_property
-    def _columns(self) -> Ints:
-        """The sources, targets and fairness classes of the edges."""
-        return np.array([edge[:3] for edge in self.edges], np.int32).reshape(-1, 3).T
-
-    def mark_reachable(self, begin: Marks) -> Marks:
-        """Return for each state whether it is one of these, or can be reached from one."""
-        source, target, _ = self._columns
-        first, targets = by_source(source[target != OUTSIDE], target[target != OUTSIDE], len(begin))
-        reached: Marks = reachable(first, targets, begin)
-        return reached
-
-    def find_fair_run(self, runs: Runs) -> tuple[list[Edge], list[Edge]] | None:
-        """Return the edges that lead to the loop of such a run, and those of the loop. There are none if it ends there."""
-        source, target, classes = self._columns
-        count = len(self.states)
-        stays = runs.allowed & (target != OUTSIDE) & runs.inside[source] & runs.inside[target]
-        # Each state gets an edge to itself, so that an end is a loop. All edges that a run may not take lead to an extra state.
-        every = np.arange(count, dtype=np.int32)
-        source = np.concatenate([source, every])
-        target = np.concatenate([np.where(stays, target, count), every]).astype(np.int32)
-        classes = np.concatenate([np.where(runs.obligatory, classes, -1), np.full(count, -1)]).astype(np.int32)
-        first, targets = by_source(source, target, count + 1)
-        begin = np.append(runs.begin & runs.inside, False)
-        recurring = np.append(runs.recurring, False)
-        inside = reachable(first, targets, begin) & np.append(runs.inside, False)
-        component = components(first, targets, inside)
-        component[~np.isin(component, component[recurring])] = -1
-        fair = fair_component(component, source, target, classes) if (component >= 0).any() else None
-        if fair is None:
-            return None
-        members = component == fair
-        loop = round_trip(first, targets, members, [*duties(members, source, target, classes), Duty(recurring, set())])
-        is_entry = np.arange(count + 1) == loop[0]
-        can_enter = reachable(*by_source(target, source, count + 1), is_entry)
-        start = loop[0] if begin[loop[0]] else int(np.argmax(begin & can_enter))
-        between = [] if start == loop[0] else way_between(first, targets, inside, start, is_entry).tolist()
-        # Of parallel edges, the obligatory one is chosen.
-        choice = {edge[:2]: edge for edge, is_kept in zip(self.edges, stays, strict=True) if is_kept and edge[0] != edge[1]}
-        choice |= {edge[:2]: edge for edge, is_kept in zip(self.edges, stays & runs.obligatory, strict=True) if is_kept}
-        way = self._find_way_to(start) + [choice[pair] for pair in pairwise(between)]
-        return way, [choice[pair] for pair in pairwise(loop) if pair in choice]
-
     def _find_way_to(self, state: int) -> list[Edge]:
         """Return a shortest path. Edges are in the order of their sources, so the first one to a state has found it."""
-        first_edges = {edge.target: edge for edge in reversed(self.edges)}
+        first_edges = {edge.target: edge for edge in reversed(self.moves)}
         way: list[Edge] = []
         while state:
             way.append(first_edges[state])
             state = way[-1].source
         return way[::-1]
-
-    def make_lasso(self, way: Sequence[Edge], loop: Sequence[Edge]) -> Lasso:
-        """Return the run along these edges."""
-        return Lasso(*([(edge.action, self.states[edge.target]) for edge in part if edge.action] for part in (way, loop)))

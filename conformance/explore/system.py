@@ -279,6 +279,8 @@ class Model:
     """The budget that limits the passage of time. For the goals of theorems, all others limit faults, which need not happen."""
     omits_interleavings: bool = False
     """Whether a state may offer only one of the moves that could come next. A fair run then takes it, even if it is a fault."""
+    classify: Callable[[Any, Event], Hashable] = lambda _, event: event
+    """Returns the fairness class of an event in a local state, for the goals of theorems."""
 
 
 # The network's own events, which are enabled if the model has a budget of that name.

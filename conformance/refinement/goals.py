@@ -14,33 +14,37 @@ from collections.abc import Iterator, Mapping
 from itertools import product
 from typing import Any, NamedTuple
 
-import numpy as np
-
+from kubeproof.conformance.explore.fair_graph import OUTSIDE, FairGraph, Runs
 from kubeproof.conformance.explore.fairness import Marks
 from kubeproof.conformance.explore.liveness import Lasso
-from kubeproof.conformance.explore.state_graph import Runs, StateGraph
+from kubeproof.conformance.explore.state_graph import StateGraph
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.refinement.mapped_graph import MappedGraph, Truth, WhollyMappedGraph
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic.evaluator import UNKNOWN
-from kubeproof.models.logic.formulas import Formula, Real, Variable, conjunction, name_of
+from kubeproof.models.logic.formulas import Formula, Real, Variable, name_of
 from kubeproof.models.logic.rewriting import closed, free_variables
 from kubeproof.models.logic.theorems import Shape, Theorem
 
 VACUOUS = "vacuous: its goal is missed in no state"
 NEVER_CALM = "vacuous: in no fair run that misses its goal at first do its faults stop and its assumptions hold"
+UNDETERMINED = "the mapping does not determine whether a run reaches its goal and meets its assumptions"
 
 Values = Mapping[Variable, Any]
 Mapped = MappedGraph | WhollyMappedGraph
 
 
 class Outcome(NamedTuple):
-    """A goal holds, unless a `lasso` misses it, or there is a reason why it is `unchecked`."""
+    """A goal holds, unless a `lasso` misses it, or there is a reason why it is `unchecked`.
+
+    It `is_open` if its theorem applies to the model, and a run might miss it.
+    """
 
     lasso: Lasso | None = None
     unchecked: str = ""
+    is_open: bool = False
 
 
 def list_theorems(mapping: RefinementMap | StateMapping) -> dict[str, Theorem]:
@@ -56,10 +60,11 @@ def list_theorems(mapping: RefinementMap | StateMapping) -> dict[str, Theorem]:
     return theorems
 
 
-def check_goals(mapping: RefinementMap | StateMapping, model: Model, graph: StateGraph, limits: Limits) -> dict[str, Outcome]:
+def check_goals(mapping: RefinementMap | StateMapping, model: Model, graph: FairGraph, limits: Limits) -> dict[str, Outcome]:
     """Check each theorem of a mapping's specification. Raises LimitReached."""
     mapped: Mapped
     if isinstance(mapping, StateMapping):
+        assert isinstance(graph, StateGraph)
         mapped = WhollyMappedGraph(mapping, graph, limits)
     else:
         mapped = MappedGraph(mapping.specification, mapping.read(model, graph.steps), graph)
@@ -79,17 +84,16 @@ def _check_theorem(theorem: Theorem, model: Model, mapped: Mapped, limits: Limit
         variables = ()
     for variable in variables:
         if variable.sort not in mapped.universes:
-            return Outcome(unchecked=f"it is about one {name_of(variable.sort)}, and the mapping names these anew in each step")
-    reasons = set()
+            reason = f"it is about one {name_of(variable.sort)}, and the mapping names these anew in each step"
+            return Outcome(unchecked=reason, is_open=True)
+    outcomes = set()
     for elements in product(*(mapped.universes[variable.sort] for variable in variables)):
         limits.check()
         outcome = _check_instance(theorem, goal, numbers | dict(zip(variables, elements, strict=True)), model, mapped)
         if outcome.lasso is not None:
             return outcome
-        reasons.add(outcome.unchecked)
-    if doubts := reasons - {"", VACUOUS, NEVER_CALM}:
-        return Outcome(unchecked=min(doubts))
-    return Outcome(unchecked=min(reasons, default=VACUOUS))
+        outcomes.add(outcome)
+    return min(outcomes, key=lambda outcome: (not outcome.is_open, outcome.unchecked), default=Outcome(unchecked=VACUOUS))
 
 
 def _is_assumed_of_variables(theorem: Theorem) -> bool:
@@ -107,31 +111,39 @@ def _check_instance(theorem: Theorem, goal: Formula, values: Values, model: Mode
     waits = missed & mapped.evaluate(theorem.when, values)
     if not waits.possibly.any():
         return Outcome(unchecked=VACUOUS)
-    stable = mapped.evaluate(conjunction(*(each.formula for each in theorem.assumptions.stable.values())), values)
-    is_fault = np.array([edge.is_fault for edge in graph.edges], np.bool_)
-    is_dropped = np.array([bool(edge.dropped) for edge in graph.edges], np.bool_)
+    stable = mapped.evaluate(mapped.progress.settled, values)
+    for name, assumption in theorem.assumptions.stable.items():
+        if name not in mapped.progress.unneeded:
+            stable &= mapped.evaluate(assumption.formula, values)
+    is_fault = graph.edges.is_fault
     calm = mapped.evaluate_calm(theorem.assumptions, values) & Truth(~is_fault, ~is_fault)
     obligatory = ~is_fault
     if not model.omits_interleavings:
-        obligatory &= ~mapped.mark_only(theorem.assumptions.faults)
+        obligatory &= ~mapped.mark_only({*theorem.assumptions.faults} - mapped.progress.unneeded)
     # A run that waits goes on waiting until it reaches the goal (the premise `waits`), so its calm part starts in such a state.
     inside = stable & missed if theorem.shape is Shape.LEADS_TO else stable
 
-    possible = Runs(waits.possibly, inside.possibly, missed.possibly, calm.possibly, obligatory & ~is_dropped)
+    possible = Runs(waits.possibly, inside.possibly, missed.possibly, calm.possibly, obligatory & ~graph.edges.is_dropped)
     if (doubtful := graph.find_fair_run(possible)) is None:
+        if theorem.shape is Shape.LEADS_TO and _has_edge(graph, waits & stable, calm, stable & ~missed):
+            return Outcome()
         return _check_vacuity(graph, waits.certainly, possible._replace(inside=stable.possibly))
     certain = Runs(waits.certainly, inside.certainly, missed.certainly, calm.certainly, obligatory)
     if (found := graph.find_fair_run(certain)) is not None:
-        return Outcome(graph.make_lasso(*found))
-    way, _ = doubtful
-    last = way[-1].target if way else 0
-    bounds = [edge.dropped for edge in graph.edges if edge.source == last and edge.dropped and not edge.is_fault]
-    if bounds:
-        return Outcome(unchecked=f"the bound {model.set_by.get(bounds[0], bounds[0])} ends a run before it reaches the goal")
-    return Outcome(unchecked="the mapping does not determine whether a run reaches its goal and meets its assumptions")
+        return Outcome(graph.make_lasso(found, certain))
+    if (bound := graph.name_bound(doubtful.loop[0])) is not None:
+        return Outcome(
+            unchecked=f"the bound {model.set_by.get(bound, bound)} ends a run before it reaches the goal", is_open=True
+        )
+    return Outcome(unchecked=UNDETERMINED, is_open=True)
 
 
-def _check_vacuity(graph: StateGraph, waits: Marks, runs: Runs) -> Outcome:
+def _has_edge(graph: FairGraph, before: Truth, edges: Truth, after: Truth) -> bool:
+    source, target, *_ = graph.edges
+    return bool((before.certainly[source] & edges.certainly & (target != OUTSIDE) & after.certainly[target]).any())
+
+
+def _check_vacuity(graph: FairGraph, waits: Marks, runs: Runs) -> Outcome:
     """A goal that no fair run misses is checked only if some run that the theorem is about has to reach it."""
     if not waits.any():
         return Outcome(unchecked=VACUOUS)

@@ -8,14 +8,18 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import cache
 from typing import Any, NamedTuple
 
 import numpy as np
 
+from kubeproof.conformance.explore.compiled.tables import Ints
+from kubeproof.conformance.explore.fair_graph import FairGraph
 from kubeproof.conformance.explore.fairness import Marks
 from kubeproof.conformance.explore.state_graph import StateGraph
+from kubeproof.conformance.explore.system import Transition
 from kubeproof.conformance.refinement.judge import Abstract, Judge, Known, has_ghosts
-from kubeproof.conformance.refinement.maps import Reading
+from kubeproof.conformance.refinement.maps import Part, Progress, Reading
 from kubeproof.conformance.refinement.once import Alike, Once
 from kubeproof.conformance.refinement.whole import Explainer, StateMapping
 from kubeproof.conformance.run.limits import Limits
@@ -47,54 +51,52 @@ class Truth(NamedTuple):
         return Truth(self.certainly & other.certainly, self.possibly & other.possibly)
 
 
-class _Part(NamedTuple):
-    """What a local state determines, with the elements that only its step has."""
-
-    known: Known
-    elements: tuple[tuple[Sort, tuple[Any, ...]], ...] = ()
-
-
-UNKNOWN = _Part(Known())
+UNKNOWN = Part(Known())
 
 
 class MappedGraph:
     """Evaluates formulas in the states of a graph, and the assumptions of a theorem on its edges."""
 
-    def __init__(self, specification: Specification, reading: Reading, graph: StateGraph) -> None:
+    def __init__(self, specification: Specification, reading: Reading, graph: FairGraph) -> None:
         self.graph = graph
         self.universes = reading.world.universes
-        self._specification = specification
+        self.progress = reading.progress
         self._judge = Judge(specification, reading.world)
-        covered = {id(step): reading.abstract(step) for step in (*reading.prepared, *reading.steps)}
+        steps = (*reading.prepared, *reading.steps)
+        covered = {id(step): reading.abstract(step) for step in steps}
         self._steps = [covered.get(id(step)) for step in graph.steps]
-        translated = [
-            ((step[0], graph.number(step[1])), (step[0], graph.number(step[3].state)), covered[id(step)])
-            for step in (*reading.prepared, *reading.steps)
-        ]
-        parts = _find_parts(translated)
-        self._states = [[parts.get(key, UNKNOWN) for key in enumerate(map(graph.number, each.locals))] for each in graph.states]
-        self._projections: dict[frozenset[Any], tuple[list[_Part], list[int]]] = {}
+        self._has_fault = graph.mark_edges([*map(self.progress.is_fault, graph.steps)])
+        present = [(component, local) for component, column in enumerate(graph.rows.T) for local in np.unique(column).tolist()]
+        if (show := self.progress.show) is not None:
+            parts = {(component, local): show(component, graph.get_local(local)) for component, local in present}
+        else:
+            parts = _find_parts([(*_locate(graph, step), covered[id(step)]) for step in steps])
+        self._parts = {key: parts.get(key, UNKNOWN) for key in present}
+        self._project = cache(self._find_projections)
         self._calm: dict[tuple[Any, ...], Truth] = {}
 
     def evaluate(self, formula: Formula, values: Mapping[Variable, Any]) -> Truth:
         """Evaluate a formula in each state. No implementation has history variables, so a formula with any is unknown."""
         if has_ghosts(formula):
-            return Truth.of([None] * len(self._states))
+            return Truth.of([None] * len(self.graph.rows))
         distinct, which = self._project(frozenset(symbols_of(formula)))
         steps = [Abstract(known, frozenset(), (), known, frozenset(), dict(elements)) for known, elements in distinct]
         truth = Truth.of([evaluate(formula, self._judge.structure(step), values) for step in steps])
         return Truth(truth.certainly[which], truth.possibly[which])
 
-    def _project(self, symbols: frozenset[Any]) -> tuple[list[_Part], list[int]]:
+    def _find_projections(self, symbols: frozenset[Any]) -> tuple[list[Part], Ints]:
         """Return the states that differ in these symbols, and for each state of the graph which of them it is."""
-        if symbols not in self._projections:
-            alike = Alike[Known]()
-            narrow: Once[Known, Known] = alike.once(lambda known: known.within(symbols))
-            numbers: dict[tuple[_Part, ...], int] = {}
-            keys = (tuple([_Part(narrow(known), elements) for known, elements in parts]) for parts in self._states)
-            which = [numbers.setdefault(key, len(numbers)) for key in keys]
-            self._projections[symbols] = [*map(_merge, numbers)], which
-        return self._projections[symbols]
+        rows = self.graph.rows
+        narrow: Once[Known, Known] = Alike[Known]().once(lambda known: known.within(symbols))
+        parts: dict[Part, int] = {}
+        numbers = np.zeros((rows.shape[1], rows.max() + 1), np.int64)
+        for key, (known, elements) in self._parts.items():
+            numbers[key] = parts.setdefault(Part(narrow(known), elements), len(parts))
+        which = np.zeros(len(rows), np.int64)
+        for component, column in enumerate(rows.T):
+            _, first, which = np.unique(which * len(parts) + numbers[component, column], return_index=True, return_inverse=True)
+        listed = [*parts]
+        return [_merge([listed[numbers[key]] for key in enumerate(row)]) for row in rows[first].tolist()], which.astype(np.int32)
 
     def evaluate_calm(self, assumptions: Assumptions, values: Mapping[Variable, Any]) -> Truth:
         """Return for each edge whether it may recur forever: none of its actions is a fault or breaks a calm guard."""
@@ -102,19 +104,20 @@ class MappedGraph:
         values = {variable: element for variable, element in values.items() if variable in read}
         key = assumptions, *values.values()
         if key not in self._calm:
-            of_steps = [step is None or self._is_calm(step, assumptions, values) for step in self._steps]
-            self._calm[key] = Truth.of([_conjoin(of_steps[number] for number in edge.steps) for edge in self.graph.edges])
+            breaks = ~Truth.of([step is None or self._is_calm(step, assumptions, values) for step in self._steps])
+            self._calm[key] = ~Truth(*(self.graph.mark_edges(of_steps) | self._has_fault for of_steps in breaks))
         return self._calm[key]
 
     def _is_calm(self, step: Abstract, assumptions: Assumptions, values: Mapping[Variable, Any]) -> bool | None:
-        names = {call.action for call in step.calls}
+        names = {call.action for call in step.calls} - self.progress.unneeded
         if not names.isdisjoint(assumptions.faults):
             return False
-        if names.isdisjoint(assumptions.calm):
+        guarded = names & assumptions.calm.keys()
+        if not guarded:
             return True
         results = []
         for call, state in self._judge.trace(step):
-            if call.action in assumptions.calm:
+            if call.action in guarded:
                 guard = assumptions.calm[call.action].guard
                 given = dict(call.arguments)
                 arguments = {each: given.get(each.name) for each in guard.parameters}
@@ -124,8 +127,8 @@ class MappedGraph:
     def mark_only(self, actions: Collection[str]) -> Marks:
         """Return for each edge whether it has some of these actions, and no others."""
         of_steps = [{call.action for call in step.calls} if step else set() for step in self._steps]
-        of_edges = [set[str]().union(*(of_steps[number] for number in edge.steps)) for edge in self.graph.edges]
-        return _mark_only(of_edges, actions)
+        has_some = self.graph.mark_edges([*map(bool, of_steps)])
+        return has_some & ~self.graph.mark_edges([not names.issubset(actions) for names in of_steps])
 
 
 class WhollyMappedGraph:
@@ -133,12 +136,13 @@ class WhollyMappedGraph:
 
     def __init__(self, mapping: StateMapping, graph: StateGraph, limits: Limits) -> None:
         self.graph = graph
+        self.progress = Progress()
         self._states = [*map(mapping.abstract, graph.states)]
         self.universes = self._states[0].universes
         explainer = Explainer(mapping.specification, limits)
         self._actions = [
             set[str]() if edge.dropped else {*(explainer.explain(self._states[edge.source], self._states[edge.target]) or ())}
-            for edge in graph.edges
+            for edge in graph.moves
         ]
 
     def evaluate(self, formula: Formula, values: Mapping[Variable, Any]) -> Truth:
@@ -155,11 +159,7 @@ class WhollyMappedGraph:
 
     def mark_only(self, actions: Collection[str]) -> Marks:
         """Return for each edge whether it has some of these actions, and no others."""
-        return _mark_only(self._actions, actions)
-
-
-def _mark_only(of_edges: Iterable[set[str]], actions: Collection[str]) -> Marks:
-    return np.array([bool(names) and names.issubset(actions) for names in of_edges], np.bool_)
+        return np.array([bool(names) and names.issubset(actions) for names in self._actions], np.bool_)
 
 
 def _conjoin(results: Iterable[bool | None]) -> bool | None:
@@ -169,7 +169,13 @@ def _conjoin(results: Iterable[bool | None]) -> bool | None:
     return None if None in distinct else True
 
 
-def _find_parts(steps: Sequence[tuple[LocalKey, LocalKey, Abstract]]) -> dict[LocalKey, _Part]:
+def _locate(graph: FairGraph, step: Transition) -> tuple[LocalKey, LocalKey]:
+    """Return the local states before and after a step."""
+    component, before, _, (after, *_) = step
+    return (component, graph.number(component, before)), (component, graph.number(component, after))
+
+
+def _find_parts(steps: Sequence[tuple[LocalKey, LocalKey, Abstract]]) -> dict[LocalKey, Part]:
     """Return what each local state determines.
 
     What is known before a step may stem from the message that it receives, so that is the last resort. A mapping need not
@@ -180,12 +186,12 @@ def _find_parts(steps: Sequence[tuple[LocalKey, LocalKey, Abstract]]) -> dict[Lo
         if not step.calls:
             stutters[before].append(after)
             stutters[after].append(before)
-    parts: dict[LocalKey, _Part] = {}
+    parts: dict[LocalKey, Part] = {}
     for described in ([(key, step.after, step) for _, key, step in steps], [(key, step.before, step) for key, _, step in steps]):
         waiting = []
         for key, known, step in described:
             if key not in parts and (known.true or known.closed or known.values):
-                parts[key] = _Part(known, tuple([(sort, tuple(elements)) for sort, elements in step.elements.items()]))
+                parts[key] = Part(known, tuple([(sort, tuple(elements)) for sort, elements in step.elements.items()]))
                 waiting.append(key)
         for key in waiting:
             for other in stutters[key]:
@@ -195,7 +201,7 @@ def _find_parts(steps: Sequence[tuple[LocalKey, LocalKey, Abstract]]) -> dict[Lo
     return parts
 
 
-def _merge(parts: Sequence[_Part]) -> _Part:
+def _merge(parts: Sequence[Part]) -> Part:
     merged = Known()
     elements = defaultdict[Sort, dict[Any, None]](dict)
     for known, own in parts:
@@ -207,4 +213,4 @@ def _merge(parts: Sequence[_Part]) -> _Part:
             merged.values.setdefault(function, {}).update(values)
         for sort, some in own:
             elements[sort].update(dict.fromkeys(some))
-    return _Part(merged, tuple([(sort, tuple(some)) for sort, some in elements.items()]))
+    return Part(merged, tuple([(sort, tuple(some)) for sort, some in elements.items()]))

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
-from typing import NamedTuple
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
 
-from kubeproof.conformance.explore.system import Model, Transition
+from kubeproof.conformance.explore.system import Local, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Facts, Known, World
+from kubeproof.models.logic.formulas import TRUE, Formula, Sort
 from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure
 
@@ -17,6 +18,26 @@ class First(NamedTuple):
 
     known: Known
     claims: Facts
+
+
+class Part(NamedTuple):
+    """What a local state determines, with the elements that only it has."""
+
+    known: Known
+    elements: tuple[tuple[Sort, tuple[Any, ...]], ...] = ()
+
+
+class Progress(NamedTuple):
+    """How the assumptions of liveness theorems apply to a model, where its steps alone do not tell."""
+
+    show: Callable[[int, Local], Part] | None = None
+    """Returns what the local state of a component determines. By default that is what its steps know."""
+    unneeded: frozenset[str] = frozenset()
+    """The assumptions, faults and calm guards that excuse no run: the model meets them, or the code under test has to."""
+    is_fault: Callable[[Transition], bool] = lambda _: False
+    """Whether a step is a fault that the theorems exclude, although it takes no such action."""
+    settled: Formula = TRUE
+    """What is true in the end if the environment is fair. A model need not have all of the environment."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +57,7 @@ class Reading:
     """Renames step-local elements to names that are stable across steps."""
     placed: Callable[[Abstract, Structure], Abstract] = lambda step, _: step
     """Replaces the order of elements within a step by their place in the specification's state."""
+    progress: Progress = field(default_factory=Progress)
 
 
 class RefinementMap(NamedTuple):
@@ -47,4 +69,6 @@ class RefinementMap(NamedTuple):
     read: Callable[[Model, Iterable[Transition]], Reading]
     """Translates the steps of a model for which `leaves_out` is empty."""
     lacks_for_goals: Callable[[Model], list[str]] = lambda _: []
-    """Lists what the liveness theorems need, and the model or the mapping lacks. Their goals are then not checked."""
+    """Lists the components that the liveness theorems need, and the model lacks. The theorems then do not apply to it."""
+    hazards: Mapping[str, Sequence[str]] = {}
+    """For a theorem that a release does not meet, the hazards that refute it. In a model with any, its goal is a hazard, too."""

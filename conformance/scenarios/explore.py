@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import msgspec
 
@@ -31,6 +31,7 @@ from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping, compare
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.names import unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, steps_text
 from kubeproof.conformance.scenarios import coverage, recorded
 from kubeproof.conformance.scenarios.coverage import Search
@@ -39,7 +40,7 @@ from kubeproof.conformance.scenarios.goals import check_theorems
 from kubeproof.conformance.scenarios.own_mapping import import_mapping
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.refine import map_for, refine
-from kubeproof.conformance.scenarios.scenario import Scenario, load
+from kubeproof.conformance.scenarios.scenario import Scenario, is_goal, load
 from kubeproof.conformance.workers.executor import WorkerLost
 
 if TYPE_CHECKING:
@@ -48,6 +49,7 @@ if TYPE_CHECKING:
 NOT_AS_PINNED = "pinned_count"
 NOT_WITNESSED = "sometimes"
 NOT_REFINED = "refinement"
+TO_GO_ON = "explore another size, or list the goal under leaves_out in the scenario"
 NOTHING_TO_CHECK = "nothing could fail: expected a property that applies in always, sometimes, may_end, recoverable or eventually"
 
 
@@ -124,6 +126,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     model = scenario.model()
     mappings = [each for each in how.refines if names_file(each)]
     judge = _judge(scenario.refines, [each for each in how.refines if each not in mappings], model)
+    goals = _list_goals(scenario, [each for each in how.refines if each not in mappings], model)
     checkpoint = _checkpoint(scenario, how)
     is_custom = is_own(scenario.system)
     exploration = _exploration(name, symmetry.tested(model) if is_custom else model, limits, how, checkpoint)
@@ -165,7 +168,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         is_finished = False  # the checkpoint stays, for a search with more time
     except (LimitReached, WorkerLost) as limit:
         if found.verdict is Verdict.HOLDS:
-            found.verdict, found.message = Verdict.UNKNOWN, f"{limit} at depth {exploration.statistics.depth}"
+            found.verdict, found.message = Verdict.UNKNOWN, _describe_limit(limit, found, exploration)
             found.details |= _observed(name, scenario, exploration, Limits())  # what was seen is near the beginning
             is_finished = False
         else:
@@ -181,7 +184,27 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
     found.details |= _figures(exploration) | {"resumed": resumed, "local_steps": computed - recalled}
     found.details["local_step_seconds"] = round(seconds, 3)
     found.details |= {"expected": scenario.expected.value, "expected_property": scenario.property, "as_expected": as_expected}
-    return found.result(name, [*coverage.property_ids(model), *specs], time.perf_counter() - begun)
+    return found.result(name, [*coverage.property_ids(model), *specs, *goals], time.perf_counter() - begun)
+
+
+def _list_goals(scenario: Scenario, asked: Iterable[str], model: Model) -> list[str]:
+    """Return the goals that apply to a scenario. Raises InvalidInput if it forbids or leaves out another one."""
+    goals: list[str] = []
+    for spec in dict.fromkeys((*scenario.refines, *asked)):
+        with suppress(InvalidInput):  # The result says why the specification does not apply.
+            goals += list_theorems(map_for(spec, model))
+    for field, ids in ("forbid", scenario.forbid), ("leaves_out", scenario.leaves_out):
+        for id_ in filter(is_goal, ids):
+            if id_ not in goals:
+                problem = unknown_value(id_, goals) if goals else f"expected the goal of a specification in refines, got {id_}"
+                raise InvalidInput(field, None, problem)
+    return goals
+
+
+def _describe_limit(limit: Exception, found: Findings, search: Search) -> str:
+    if found.details["complete"]:
+        return f"{limit} before all steps and goals were checked: raise it, or explore a smaller size"
+    return f"{limit} at depth {search.statistics.depth}"
 
 
 def _is_exhausted(violation: Violation | None) -> bool:
@@ -355,22 +378,49 @@ def _check_goals(
 
     A run that misses a goal says more than a rejected step or another number of states, so it becomes the verdict.
     """
-    outcomes = check_theorems(mappings, search.model, search.statistics.distinct, search.taken_steps(), limits)
-    for mapping in mappings:
+    wanted = [mapping for mapping in mappings if list_theorems(mapping).keys() - scenario.leaves_out]
+    outcomes = check_theorems(wanted, search, limits)
+    for mapping in wanted:
         for id_, theorem in list_theorems(mapping).items():
-            lasso, unchecked = outcomes[id_]
+            if id_ in scenario.leaves_out:
+                continue
+            lasso, unchecked, is_open = outcomes[id_]
+            violation = lasso and Violation(id_, theorem.sentence, *lasso, False, True, (mapping.specification.name,))
+            hazard = None if id_ in scenario.forbid else _find_hazard(mapping, theorem.name, search.model)
             if unchecked:
                 found.not_judged[id_] = unchecked
-                continue
-            found.properties[id_] = Verdict.HOLDS if lasso is None else Verdict.VIOLATED
-            if lasso is None or found.broken in outcomes:
-                continue
-            violation = Violation(id_, theorem.sentence, lasso.way, lasso.loop, False, True, (mapping.specification.name,))
-            found.details |= evidence(name, scenario, search.model, violation)
-            if isinstance(mapping, StateMapping):
-                del found.details["replay"]  # A replay imports no mapping, so it would not find this.
-            ending = "a fair loop follows" if lasso.loop else "no step has to follow"
-            found.violate(id_, f"{theorem.sentence} Violated after {steps_text(len(lasso.way))}: {ending}.")
+                if is_open and found.verdict is Verdict.HOLDS:
+                    found.verdict, found.message = Verdict.UNKNOWN, f"{id_} was not checked, as {unchecked}: {TO_GO_ON}"
+            elif hazard is not None:
+                found.not_judged[id_] = f"Kubernetes as released does not guarantee it: see the hazard {hazard}"
+                entry = {"id": id_, "sentence": f"No explored run misses this goal: {theorem.sentence}", "steps": None}
+                entry |= _show_missed_goal(name, scenario, search.model, violation) if violation else {}
+                entry |= {"prevention": search.model.preventions.get(hazard)}
+                found.details["observable"] = [*cast(list[object], found.details.get("observable", [])), entry]
+            elif violation is None:
+                found.properties[id_] = Verdict.HOLDS
+            elif found.broken in outcomes:
+                found.properties[id_] = Verdict.VIOLATED
+            else:
+                found.details |= evidence(name, scenario, search.model, violation)
+                if isinstance(mapping, StateMapping):
+                    del found.details["replay"]  # A replay imports no mapping, so it would not find this.
+                ending = "a fair loop follows" if violation.loop else "no step has to follow"
+                found.violate(id_, f"{theorem.sentence} Violated after {steps_text(len(violation.way))}: {ending}.")
+
+
+def _find_hazard(mapping: RefinementMap | StateMapping, theorem: str, model: Model) -> str | None:
+    """Return a hazard of the model that refutes a theorem."""
+    refuting = mapping.hazards.get(theorem, ()) if isinstance(mapping, RefinementMap) else ()
+    return next((each.id for each in model.observable if each.id in refuting), None)
+
+
+def _show_missed_goal(name: str, scenario: Scenario, model: Model, missed: Violation) -> dict[str, Any]:
+    """Return the fields of a hazard for a run that misses a goal."""
+    way = [*missed.way, *missed.loop]
+    path = _kept(name, f"-{missed.property}", scenario, model, way, missed.refines)
+    shown = {"sentence": f"Kubernetes does not guarantee this: {missed.sentence}", "steps": recorded.sentences(model, way)}
+    return shown | {"run": str(path), "replay": _replay(name, scenario, path)} | _place(model, way)
 
 
 def _figures(exploration: Search) -> dict[str, object]:

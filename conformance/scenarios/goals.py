@@ -2,50 +2,75 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
+from kubeproof.conformance.explore.distributed.search import DistributedExploration
+from kubeproof.conformance.explore.explored_graph import ExploredGraph, number_states
+from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.graph import Way
-from kubeproof.conformance.explore.state_graph import StateGraph, TooLarge
-from kubeproof.conformance.explore.system import Model, Transition
-from kubeproof.conformance.refinement.goals import Outcome, check_goals, list_theorems
+from kubeproof.conformance.explore.numbering import renamings
+from kubeproof.conformance.explore.state_graph import StateGraph
+from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.refinement.goals import UNDETERMINED, Outcome, check_goals, list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping
 from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.coverage import Search
 
-STATES_MAX = 10_000
-"""The graph for fair runs is built in plain Python, which takes about a second for so many states."""
-TOO_LARGE = f"fair runs are searched among at most {STATES_MAX:,} states: explore a smaller size"
+AnyMapping = RefinementMap | StateMapping
+
+PLAIN_STATES_MAX = 1_000
+"""Up to this size, plain Python builds a graph as fast as the compiled search."""
+STATES_MAX = 2_000_000
+"""The graph of so many states takes about 2 GB."""
+TOO_LARGE = f"fair runs are searched among at most {STATES_MAX:,} states"
 
 
-def check_theorems(
-    mappings: Sequence[RefinementMap | StateMapping], model: Model, states: int, taken: Iterable[Transition], limits: Limits
-) -> dict[str, Outcome]:
-    """Check all theorems after a complete search, which has found so many states and has `taken` these steps."""
+def check_theorems(mappings: Sequence[AnyMapping], search: Search, limits: Limits) -> dict[str, Outcome]:
+    """Check all theorems after a complete search. Raises LimitReached."""
+    model = search.model
     outcomes: dict[str, Outcome] = {}
-    applicable: list[RefinementMap | StateMapping] = []
+    applicable: list[AnyMapping] = []
     for mapping in mappings:
         theorems = list_theorems(mapping)
         if theorems and isinstance(mapping, RefinementMap) and (lacking := mapping.lacks_for_goals(model)):
             outcomes |= dict.fromkeys(theorems, Outcome(unchecked=f"it needs {' and '.join(lacking)}"))
         elif theorems:
-            outcomes |= dict.fromkeys(theorems, Outcome(unchecked=TOO_LARGE))
+            outcomes |= dict.fromkeys(theorems, Outcome(unchecked=TOO_LARGE, is_open=True))
             applicable.append(mapping)
+    # The search has counted one state for all that are symmetric, and fairness tells these apart.
+    states = search.statistics.distinct * len(renamings(model))
     if not applicable or states > STATES_MAX:
         return outcomes
+    has_whole_states = any(isinstance(mapping, StateMapping) for mapping in applicable)
     with without_collector():
-        graph = StateGraph(model, () if model.is_whole else taken)
-        try:
-            graph.explore(limits, STATES_MAX)
-        except TooLarge:  # The search has counted one state for all that are symmetric.
-            return outcomes
+        if isinstance(search, Exploration) and states > PLAIN_STATES_MAX and not has_whole_states:
+            return outcomes | _check_explored(applicable, search, limits)
+        graph = StateGraph(model, limits, () if model.is_whole else search.taken_steps())
         for mapping in applicable:
             outcomes |= check_goals(mapping, model, graph, limits)
     return outcomes
 
 
+def _check_explored(mappings: Sequence[AnyMapping], search: Exploration, limits: Limits) -> dict[str, Outcome]:
+    """Check theorems on the graph of a compiled search. As it lacks dropped moves, each lasso is checked again with them."""
+    model = search.model
+    graph = ExploredGraph(number_states(model, limits, None if isinstance(search, DistributedExploration) else search))
+    outcomes = {}
+    for mapping in mappings:
+        for id_, outcome in check_goals(mapping, model, graph, limits).items():
+            outcomes[id_] = outcome
+            if outcome.lasso is not None:
+                again = _check_path(mapping, model, [*outcome.lasso.way, *outcome.lasso.loop], limits)[id_]
+                outcomes[id_] = again if again.lasso or again.is_open else Outcome(unchecked=UNDETERMINED, is_open=True)
+    return outcomes
+
+
 def misses_goal(mapping: RefinementMap, model: Model, way: Way, limits: Limits) -> bool:
     """Whether a fair run through the states of a path misses the goal of a theorem. Raises LimitReached."""
-    graph = StateGraph(model)
-    graph.follow(way)
-    return any(outcome.lasso is not None for outcome in check_goals(mapping, model, graph, limits).values())
+    return any(outcome.lasso is not None for outcome in _check_path(mapping, model, way, limits).values())
+
+
+def _check_path(mapping: AnyMapping, model: Model, way: Way, limits: Limits) -> dict[str, Outcome]:
+    return check_goals(mapping, model, StateGraph(model, limits, way=way), limits)

@@ -58,7 +58,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
 
     If the system is a cluster of third-party nodes, `node` is their implementation, and `node_options` are its own options.
     `leaves_out` names properties that are not checked. All local steps must be steps of the specifications in `refines`. The
-    hazards in `forbid` count as violations.
+    hazards in `forbid` count as violations. Both lists may have goals of these specifications, as SPEC.THEOREM.
     """
 
     system: str
@@ -99,9 +99,15 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
         """Build the model at this size."""
         if self.node_options and self.node is None:
             raise InvalidInput("node_options", None, "expected --node, whose options these are")
-        others = {"bugs": self.bugs, "node": self.node, "leaves_out": self.leaves_out, "node_options": self.node_options}
+        others = {
+            "bugs": self.bugs,
+            "node": self.node,
+            "leaves_out": _omit_goals(self.leaves_out),
+            "node_options": self.node_options,
+        }
         model = self.maker()(**self.size, **self.options, **{name: value for name, value in others.items() if value})
-        return _forbidding(model, self.forbid) if self.forbid else model
+        hazards = _omit_goals(self.forbid)
+        return _forbidding(model, hazards) if hazards else model
 
     def code(self) -> list[Path]:
         """Return the files with the function that builds the model. Local steps depend on them, and on what they import."""
@@ -131,6 +137,16 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             leaves_out=[],
             bug=None,
         )
+
+
+def is_goal(id_: str) -> bool:
+    """Whether a property is the goal of a specification's theorem, and so none of the model."""
+    spec, _, theorem = id_.partition(".")
+    return spec in MAPS and bool(theorem)
+
+
+def _omit_goals(ids: Iterable[str]) -> list[str]:
+    return [id_ for id_ in ids if not is_goal(id_)]
 
 
 def _split(control: Mapping[str, bool | int | str]) -> tuple[dict[str, bool | int | str], dict[str, bool | int | str]]:
@@ -258,7 +274,7 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     for key, (least, most) in ranges.items():
         if not least <= scenario.size[key] <= most:
             raise InvalidInput(f"size.{key}", None, f"expected {least} to {most}, got {scenario.size[key]}")
-    for field, given in (("bugs", scenario.bugs), ("node", scenario.node), ("leaves_out", scenario.leaves_out)):
+    for field, given in (("bugs", scenario.bugs), ("node", scenario.node), ("leaves_out", _omit_goals(scenario.leaves_out))):
         if given and field not in known:
             raise InvalidInput(field, None, f"expected none for the system {scenario.system}")
     if scenario.node_options and "node" not in known and scenario.system != "raft":  # `compare` gives that one a node

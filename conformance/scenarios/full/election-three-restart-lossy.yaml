@@ -4,5 +4,6 @@ size: {candidates: 3, lease_duration: 5, renew_deadline: 2, retry_period: 1, req
 options: {latency: true, release_on_cancel: true, release_only_own: true, cancel_before_release: true, restart: true, symmetry: true}
 expected: holds
 refines: [election]
+leaves_out: [election.a_candidate_leads]  # There are too many states to search for fair runs.
 distinct:
   - {size: {}, states: 6681775}

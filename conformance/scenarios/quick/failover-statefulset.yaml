@@ -2,6 +2,6 @@
 system: failover
 options: {workload: statefulset, fault: node}
 expected: holds
-refines: [kubelets, scheduling]
+refines: [kubelets, scheduling, stateful_set]
 distinct:
   - {size: {}, states: 1815}

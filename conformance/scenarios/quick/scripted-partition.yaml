@@ -2,5 +2,6 @@
 system: scripted
 options: {script: partition, delays: true}
 expected: holds
+refines: [stateful_set]
 distinct:
   - {size: {}, states: 207}

@@ -2,5 +2,6 @@
 system: scripted
 options: {script: slow-ordinals}
 expected: holds
+refines: [stateful_set]
 distinct:
   - {size: {}, states: 113}

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.conformance.explore.system import Event, JointEvent, Local, Message, Model, Transition
 from kubeproof.conformance.refinement.judge import Abstract, Call, Fact, Facts, Known, Values, World
-from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
+from kubeproof.conformance.refinement.maps import First, Part, Progress, Reading, RefinementMap
 from kubeproof.conformance.refinement.once import Alike, Once
 from kubeproof.conformance.systems.election.model import Election, versions
 from kubeproof.conformance.systems.election.model.candidate import (
@@ -52,6 +52,7 @@ from kubeproof.impl.election import (
     guarded_leader,
     works,
 )
+from kubeproof.impl.election.clock import deadline_has_passed
 from kubeproof.impl.election.record import NO_IDENTITY, NO_VERSION
 from kubeproof.models import election as spec
 from kubeproof.models.logic.actions import Action
@@ -262,7 +263,38 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
     common = world(model, model.system)
     options = {each.elector.identity: each.elector.options for each in model.system.candidates}
     mapped = Map(common, options, relative=not model.system.lease.writes)
-    return Reading(common, [*map(mapped.first, IDENTITIES, model.system.initial())], list(taken), mapped.abstract, (), lasting)
+    first = [*map(mapped.first, IDENTITIES, model.system.initial())]
+    progress = Progress(partial(show, mapped), UNNEEDED, partial(times_out, options))
+    return Reading(common, first, list(taken), mapped.abstract, (), lasting, progress=progress)
+
+
+# ---- progress
+
+UNNEEDED = frozenset({"leases_are_bounded", "fresh_request", "clocks_are_read", "responses_arrive", "lease_get", "elector_try"})
+"""The model has finitely many durations, numbers no requests, and serves each read from the Lease. Without a failure or a
+timeout, each response arrives in time. That a read of the same record does not restart the wait is up to the elector."""
+
+
+def show(mapped: Map, component: int, state: Local) -> Part:
+    """Return who runs and who leads. On a loop without faults, who runs now is who runs in the end."""
+    if isinstance(state, Lease):
+        return Part(mapped.lease(state.stored.resource_version))
+    known = Known()
+    if isinstance(state, Candidate):
+        who, phase = (IDENTITIES[component],), state.elector.phase
+        known.set(spec.runs, who, phase not in AT_REST and not state.paused)
+        known.set(spec.was_paused, who, state.paused)
+        for leading in LEADING.values():
+            known.set(leading, who, guarded_leader(state.elector) and LEADING[phase] is leading)
+    return Part(known)
+
+
+def times_out(options: Mapping[str, Options], taken: Transition) -> bool:
+    """Whether a candidate's deadline has passed before it has the response to its request."""
+    component, before, *_ = taken
+    if not isinstance(before, Candidate) or before.elector.request is None:
+        return False
+    return deadline_has_passed(options[IDENTITIES[component]], before.elector)
 
 
 # ---- the map
@@ -596,6 +628,4 @@ def called(call: Any, by: Seen) -> Iterator[Fact]:
             yield spec.sent, (request,)
 
 
-ELECTION = RefinementMap(
-    BY_CANDIDATE, leaves_out, read, lambda _: ["a mapping that shows the clocks and requests of whole states"]
-)
+ELECTION = RefinementMap(BY_CANDIDATE, leaves_out, read)

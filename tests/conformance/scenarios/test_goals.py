@@ -1,30 +1,51 @@
 """The goals of liveness theorems, on the fair runs of scenarios that refine their specifications."""
 
 import json
+from collections import Counter
+from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 
 import pytest
 
 import kubeproof
-from kubeproof.conformance.catalogue import map_of, model_of
-from kubeproof.conformance.refinement.goals import VACUOUS
-from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.catalogue import model_of
+from kubeproof.conformance.explore.explored_graph import ExploredGraph, number_states
+from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.explore.state_graph import StateGraph
+from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.refinement.goals import VACUOUS, Outcome
+from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios import goals
 from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
+from kubeproof.conformance.scenarios.refine import map_for
 from kubeproof.conformance.scenarios.replay import replay
-from kubeproof.conformance.scenarios.scenario import Scenario, checked
+from kubeproof.conformance.scenarios.scenario import Scenario, checked, load
+from kubeproof.conformance.systems.election.refinement import UNNEEDED
+from kubeproof.impl.client.controller import no_keys
 from kubeproof.impl.client.work_queue import WorkQueue
+from kubeproof.impl.election import attempt
+from kubeproof.impl.scheduler.scheduler import Scheduler
 
 KEPT = "replica_set.replicas_are_kept"
 COLLECTED = "ownership.garbage_is_collected"
 BOUND = "scheduling.a_pod_that_fits_is_bound"
+LEADS = "election.a_candidate_leads"
+CONVERGE = "stateful_set.pods_converge"
 
 
 def explore_cluster(cluster, *bugs, refines="replica_set"):
     scenario = checked("test", Scenario("control-plane", options={"cluster": cluster}, bugs=[*bugs]))
     return explore_scenario("test", scenario, Limits(), How(refines=(refines,)))
+
+
+def check_goal(model, goal):
+    """Check a goal, although a property of the model itself may be violated."""
+    bare = replace(model, always=(), recoverable=(), eventually=())
+    search = (WholeExploration if model.is_whole else Exploration)(bare, Limits())
+    search.run()
+    return goals.check_theorems([map_for(goal.partition(".")[0], model)], search, Limits())[goal]
 
 
 @pytest.mark.parametrize(
@@ -44,7 +65,7 @@ def test_a_goal_that_is_never_missed_or_lacks_its_controller_is_not_checked(scen
 def test_a_collector_that_waits_for_deletions_leaves_garbage():
     # The cluster's own goal would end a scenario first.
     model = model_of("control-plane")(cluster="late-collector", bugs=["deletions_of_owners_only"])
-    assert goals.check_theorems([map_of("ownership")], model, 0, (), Limits())[COLLECTED].lasso
+    assert check_goal(model, COLLECTED).lasso
 
 
 @pytest.mark.parametrize(("cluster", "ignored"), [("freed-node", "pods"), ("added-node", "nodes")])
@@ -88,9 +109,114 @@ def test_retries_without_progress_are_a_fair_loop(monkeypatch):
     assert replay(result.details["counterexample"], Limits()).verdict is Verdict.HOLDS
 
 
-def test_a_goal_of_a_large_model_is_not_checked(monkeypatch):
+def explore_election(**fields):
+    return explore_scenario("test", checked("test", Scenario("election", refines=["election"], **fields)), Limits())
+
+
+def test_a_goal_of_too_large_a_model_rules_out_holds_unless_the_scenario_leaves_it_out(monkeypatch):
     monkeypatch.setattr(goals, "STATES_MAX", 10)
-    assert explore_cluster("scaled-down").details["not_judged"] == {KEPT: goals.TOO_LARGE}
+    result = explore_election(size={"candidates": 1})
+    assert (result.verdict, result.details["not_judged"]) == (Verdict.UNKNOWN, {LEADS: goals.TOO_LARGE})
+    assert "leaves_out" in result.message
+    result = explore_election(size={"candidates": 1}, leaves_out=[LEADS])
+    assert (result.verdict, result.details["not_judged"]) == (Verdict.HOLDS, {LEADS: "the scenario leaves it out"})
+
+
+def test_a_limit_that_is_reached_among_the_goals_rules_out_holds(monkeypatch):
+    def run_out(*_):
+        raise LimitReached("time limit of 1 s reached")
+
+    monkeypatch.setattr(goals, "check_goals", run_out)
+    result = explore_election(size={"candidates": 1})
+    assert result.verdict is Verdict.UNKNOWN
+    assert "raise it" in result.message
+    assert LEADS in result.details["not_judged"]
+
+
+@pytest.mark.parametrize("field", ["forbid", "leaves_out"])
+def test_a_misspelt_goal_is_invalid(field):
+    with pytest.raises(InvalidInput, match=LEADS):
+        explore_election(**{field: ["election.a_candidate_lead"]})
+
+
+@pytest.mark.parametrize("plain_states_max", [0, pytest.param(1000, marks=pytest.mark.slow)], ids=["compiled", "plain"])
+def test_a_read_that_restarts_the_wait_leaves_the_election_without_a_leader(monkeypatch, plain_states_max):
+    monkeypatch.setattr(goals, "PLAIN_STATES_MAX", plain_states_max)
+    assert explore_election().details["properties"][LEADS] == "holds"
+    observe = attempt._observe
+    monkeypatch.setattr(
+        attempt, "_observe", lambda options, state, *rest: observe(options, state._replace(observed_version=0), *rest)
+    )
+    result = explore_election()
+    assert (result.property, bool(result.details["loop"])) == (LEADS, True)
+    assert replay(result.details["counterexample"], Limits()).verdict is Verdict.HOLDS
+
+
+def test_a_bound_that_only_the_plain_graph_knows_is_no_violation(monkeypatch):
+    monkeypatch.setattr(goals, "PLAIN_STATES_MAX", 0)
+    monkeypatch.setattr("kubeproof.conformance.systems.election.refinement.UNNEEDED", UNNEEDED | {"supplies"})
+    result = explore_election(size={"writes": 2})
+    assert result.verdict is Verdict.UNKNOWN
+    assert result.details["not_judged"][LEADS] == "the bound writes ends a run before it reaches the goal"
+
+
+@pytest.mark.parametrize("scenario", ["election-failover", "cluster-collector", "two-phase-commit", "raft-clocks"])
+def test_the_compiled_graph_has_the_edges_of_the_plain_one(scenario):
+    def summarize(graph):
+        states = [tuple(map(graph.get_local, row)) for row in graph.rows.tolist()]
+        steps = [Counter() for _ in graph.edges.source]
+        for edge, number in zip(*graph.uses, strict=True):
+            component, before, _, step = graph.steps[number]
+            steps[edge][component, before, step.state] += 1
+        edges = Counter()
+        classes = {}
+        for (source, target, kind, is_fault, is_dropped), taken in zip(zip(*graph.edges, strict=True), steps, strict=True):
+            if not is_dropped:
+                edge = states[source], states[target], is_fault, frozenset(taken.items())
+                edges[edge] += 1
+                classes.setdefault(kind, set()).update([] if is_fault else [edge])
+        return edges, {frozenset(members) for members in classes.values() if members}
+
+    model = load(scenario).smallest().model()
+    assert summarize(ExploredGraph(number_states(model, Limits(), None))) == summarize(StateGraph(model, Limits()))
+
+
+def test_a_scheduler_that_overlooks_a_node_leaves_a_pod_pending_after_a_failover(monkeypatch):
+    settings = {"workload": "replicaset", "fault": "crash", "replicas": 2, "delays": 0}
+    assert check_goal(model_of("failover")(**settings), BOUND) == Outcome()
+    replace_all = Scheduler.replace
+    monkeypatch.setattr(
+        Scheduler,
+        "replace",
+        lambda self, kind, objects, now: replace_all(self, kind, objects[:1] if kind == "nodes" else objects, now),
+    )
+    assert check_goal(model_of("failover")(**settings), BOUND).lasso
+
+
+def test_evictions_that_recur_only_while_a_request_never_arrives_are_no_fair_loop():
+    assert check_goal(model_of("failover")(workload="replicaset", fault="node"), KEPT) == Outcome()
+
+
+def test_a_stateful_set_that_skips_its_update_does_not_converge_after_a_failover(monkeypatch):
+    settings = {"workload": "statefulset", "fault": "crash"}
+    assert check_goal(model_of("failover")(**settings), CONVERGE) == Outcome()
+    monkeypatch.setattr(import_module("kubeproof.impl.controllers.stateful_set"), "_next_outdated", lambda _: [])
+    assert check_goal(model_of("failover")(**settings), CONVERGE).lasso
+
+
+def test_a_stateful_set_that_ignores_the_events_of_pods_does_not_converge(monkeypatch):
+    monkeypatch.setattr(import_module("kubeproof.impl.controllers.stateful_set"), "claimer_keys", lambda *_: no_keys)
+    assert explore_cluster("deleted-ordinal", refines="stateful_set").property == CONVERGE
+
+
+def test_the_convergence_of_a_released_stateful_set_with_stale_claims_is_a_hazard():
+    how = How(refines=("stateful_set",))
+    details = explore("scripted-stale-claim", (), Limits(), how).details
+    (hazard,) = [each for each in details["observable"] if each["id"] == CONVERGE]
+    assert CONVERGE not in details["properties"]
+    assert replay(hazard["run"], Limits()).verdict is Verdict.HOLDS
+    assert explore("scripted-stale-claim", (), Limits(), replace(how, forbids=(CONVERGE,))).property == CONVERGE
+    assert explore("scripted-stale-claim", ["fixed=true"], Limits(), how).details["properties"][CONVERGE] == "holds"
 
 
 def test_a_controller_without_expectations_does_not_refine_the_specification():

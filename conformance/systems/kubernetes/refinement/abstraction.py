@@ -11,6 +11,7 @@ from functools import lru_cache
 from typing import Any, ClassVar, NamedTuple
 
 from kubeproof.conformance.refinement.judge import Abstract, Call, Facts, Known, World
+from kubeproof.conformance.refinement.maps import Progress
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.models.logic.formulas import Function, Real, Relation, Sort, Symbol
@@ -60,6 +61,7 @@ class Abstraction:
     kinds: ClassVar[Sequence[str] | None] = None
     """It follows the writes of these kinds, or of all."""
     constants: ClassVar[Mapping[Function, Any]] = {}
+    progress: ClassVar[Progress] = Progress()
 
     def __init__(self, writes: Sequence[Write]) -> None:
         self.writes = writes

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.refinement.maps import Progress
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
@@ -29,13 +29,20 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, of_store
+from kubeproof.conformance.systems.kubernetes.rules.identities import ordinals_are_complete
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.models import stateful_set as spec
+from kubeproof.models.logic import exists, forall
 
 AGENT = "statefulset-controller"
 REVISION_LABEL = "controller-revision-hash"
+
+IS_SETTLED = forall(
+    spec.Pod, spec.Ordinal, lambda p, i: spec.stored(p, i) >> (~spec.terminating(p) & (spec.ready(p) | spec.failed(p)))
+) & forall(spec.Ordinal, lambda i: spec.stale_claim(i) >> exists(spec.Pod, lambda p: spec.stored(p, i)))
+"""Kubelets and the garbage collector have nothing left to do. Scripts and small clusters may end before that."""
 
 
 class Members(NamedTuple):
@@ -53,6 +60,7 @@ class StatefulSet(OfStore):
     """The pods that StatefulSets have created."""
 
     specification, kinds = spec.stateful_set, ("statefulsets", "controllerrevisions", "pods", "persistentvolumeclaims")
+    progress = Progress(unneeded=frozenset({"uids_remain"}), settled=IS_SETTLED)
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -102,7 +110,9 @@ class StatefulSet(OfStore):
             yield "finish", {}
 
     def _may_wait(self) -> bool:
-        """Whether the controller may wait for minReadySeconds, or has a StatefulSet that it no longer serves."""
+        """Whether the controller may wait for minReadySeconds or a stale claim, or no longer serves a StatefulSet."""
+        if (self._stale_claims & self._members.wanted) - {*self._members.stored.values()}:
+            return True
         stateful_sets = [write.new for write in self.latest("statefulsets").values()]
         return any(is_deleted(found) or at(found, "spec", "minReadySeconds") for found in stateful_sets)
 
@@ -209,10 +219,5 @@ def _list_ordinals(stateful_set: Object) -> list[str]:
     return [f"{name(stateful_set)}-{number}" for number in range(start, start + size(stateful_set))]
 
 
-def _lack_fix(_model: Model) -> list[str]:
-    """The theorem is false of the released controller, so no run of that may confirm it."""
-    return ["the fix retries_stale_claims together with kubelets"]
-
-
-STATEFUL_SET = of_store(StatefulSet)._replace(lacks_for_goals=_lack_fix)
-OF_SCRIPTS = of_scripts(StatefulSet)._replace(lacks_for_goals=_lack_fix)
+STATEFUL_SET = of_store(StatefulSet)
+OF_SCRIPTS = of_scripts(StatefulSet)._replace(hazards={"pods_converge": [ordinals_are_complete.id]})

@@ -99,7 +99,7 @@ def of_store(make: type[OfStore]) -> RefinementMap:
             return abstraction.take(new, Served(after, sent, [message.body for message in sends]))
 
         world, start = whole.world({*map(explain, (setup, *steps))}), First(known(freeze(whole.state())), frozenset())
-        return Reading(world, [start], steps, lambda step: abstract(explain(step)), [setup])
+        return Reading(world, [start], steps, lambda step: abstract(explain(step)), [setup], progress=make.progress)
 
     def lacks_for_goals(model: Model) -> list[str]:
         assert isinstance(model.system, Programs)

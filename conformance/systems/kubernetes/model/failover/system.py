@@ -79,6 +79,11 @@ class Cluster:
         """Return an event for each move."""
         return [Event(move.name, number, move.costs) for number, move in enumerate(self.moves(state))]
 
+    def classify(self, state: State, event: Event) -> tuple[str, str]:
+        """Return the fairness class of an event. Its number and the names of objects change from state to state."""
+        move = self.move(state, event)
+        return move.name, move.task.kind
+
     def step(self, _component: int, state: State, event: Event) -> Step:
         """Take a move."""
         move = self.move(state, event)
@@ -161,6 +166,7 @@ def model(
         describe=describe,
         narrate=partial(narrate, cluster.moves, masters, etcd, fault),
         is_whole=True,
+        classify=cluster.classify,
         omits_interleavings=has_shortcuts,
     )
 

@@ -5,19 +5,29 @@ Containers are not stored, and the search omits some writes of pods. So both com
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
+from kubeproof.conformance.explore.system import Local, Model
+from kubeproof.conformance.refinement.maps import Part, Progress
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
 from kubeproof.conformance.systems.kubernetes.model.failover.shortcuts import SOME_NODE
 from kubeproof.conformance.systems.kubernetes.model.failover.state import BACKUP, State
-from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of, running_containers
-from kubeproof.conformance.systems.kubernetes.objects.fields import has_ended, is_deleted
+from kubeproof.conformance.systems.kubernetes.model.failover.system import Cluster
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import StatefulSetWithClaims, of, running_containers
+from kubeproof.conformance.systems.kubernetes.objects.fields import at, has_ended, is_deleted
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
-from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Explained, Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import (
+    Abstraction,
+    Explained,
+    Proposal,
+    Tuples,
+    freeze,
+    known,
+)
 from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Moved, of_failover, other_writers, pods_of
 from kubeproof.models import kubelets, scheduling
 
-LEADER, DIVISION = "scheduler", "division"
+LEADER = "scheduler"
 
 
 class Kubelets(Abstraction):
@@ -57,32 +67,67 @@ class Kubelets(Abstraction):
         return Explained.of(tuples(is_after=False), calls(), tuples(is_after=True))
 
 
+def _show_pending_pods(_component: int, state: Local) -> Part:
+    """The specification has no action that creates a pod, so a step does not tell which pods exist."""
+    assert isinstance(state, State)
+    pods, nodes = _pods(state), _list_nodes(state)
+    ended = {uid for uid, pod in pods.items() if has_ended(pod.value)}
+    tuples = {**_describe_capacity(pods, nodes), **_describe_store(pods, ended, _list_usable_nodes(state))}
+    of_nodes = scheduling.Node, scheduling.Unit, scheduling.Share, scheduling.Division
+    return Part(known(freeze(tuples)), ((scheduling.Pod, (*pods,)), *[(sort, nodes) for sort in of_nodes]))
+
+
 class Scheduling(Abstraction):
-    """Each binding is that of a scheduler that has just listed all pods. A node is one unit, which a pod needs for itself."""
+    """Each binding is that of a scheduler that has just listed all pods."""
 
     specification = scheduling.scheduling
+    progress = Progress(_show_pending_pods)
 
     def take(self, _writes: Iterable[Write], step: Moved) -> Explained:
-        old, new, nodes = _pods(step.before), _pods(step.after), [each.name for each in of(step.before.items, "nodes")]
+        old, new = _pods(step.before), _pods(step.after)
         pods, leader = old | new, {"s": LEADER}
         ended = [{uid for uid, pod in some.items() if has_ended(pod.value)} for some in (old, pods)]
         ended[1] |= old.keys() - new.keys()
+        usable = _list_usable_nodes(step.before), _list_usable_nodes(step.after)
         calls: list[Proposal] = [("delete", {"p": uid}) for uid in sorted(ended[1] - ended[0])]
+        calls += [("add_node", {"n": node}) for node in sorted(usable[1] - usable[0])]
+        calls += [("delete_node", {"n": node}) for node in sorted(usable[0] - usable[1])]
         for uid, node in _bindings(old, new):
             place = {"p": uid, "n": node}
             calls += ("start", leader), ("observe_node", leader | {"n": node})
-            calls += ("assume", leader | place | {"d": DIVISION}), ("send_binding", leader | place)
+            calls += ("assume", leader | place | {"d": node}), ("send_binding", leader | place)
             calls += ("bind", place), ("stop", leader)
-        fixed: Tuples = {
-            scheduling.active: (),
-            scheduling.in_flight: (),
-            scheduling.repels: (),  # the pods of these workloads have no anti-affinity
-            scheduling.has: [(node, node) for node in nodes],
-            scheduling.node: [(node, node) for node in nodes],
-            scheduling.share: [(DIVISION, uid, pod.node or nodes[0]) for uid, pod in pods.items()],
-        }
-        before: Tuples = {**fixed, scheduling.bound: _bindings({}, old), scheduling.deleted: ended[0]}
-        return Explained.of(before, calls, {**fixed, scheduling.bound: _bindings({}, pods), scheduling.deleted: ended[1]})
+        fixed = {scheduling.active: (), scheduling.in_flight: (), **_describe_capacity(pods, _list_nodes(step.before))}
+        before, after = _describe_store(old, ended[0], usable[0]), _describe_store(pods, ended[1], usable[1])
+        return Explained.of({**fixed, **before}, calls, {**fixed, **after})
+
+
+def _describe_capacity(pods: dict[str, Item], nodes: Sequence[str]) -> Tuples:
+    """A node is one unit, which a pod needs for itself. Each node has a division, which gives it to the pending pods."""
+    return {
+        scheduling.repels: (),  # the pods of these workloads have no anti-affinity
+        scheduling.has: [(node, node) for node in nodes],
+        scheduling.node: [(node, node) for node in nodes],
+        scheduling.share: [(node, uid, pod.node or node) for node in nodes for uid, pod in pods.items()],
+    }
+
+
+def _describe_store(pods: dict[str, Item], ended: set[str], usable_nodes: set[str]) -> Tuples:
+    return {scheduling.bound: _bindings({}, pods), scheduling.deleted: ended, scheduling.available: usable_nodes}
+
+
+def _list_nodes(state: State) -> tuple[str, ...]:
+    return tuple([node.name for node in of(state.items, "nodes")])
+
+
+def _list_usable_nodes(state: State) -> set[str]:
+    return {node.name for node in of(state.items, "nodes") if not at(node.value, "spec", "taints")}
+
+
+def _lack_for_bindings(model: Model) -> list[str]:
+    assert isinstance(model.system, Cluster)
+    has_claims = isinstance(model.system.settings.workload, StatefulSetWithClaims)
+    return ["pods that wait for nothing but a node, and these wait for claims"] if has_claims else []
 
 
 def _pods(state: State) -> dict[str, Item]:
@@ -96,4 +141,4 @@ def _bindings(old: dict[str, Item], new: dict[str, Item]) -> list[tuple[str, str
 
 
 KUBELETS = of_failover(Kubelets, lambda cluster: ["the restore of a backup"] if BACKUP in cluster.settings.keepers else [])
-SCHEDULING = of_failover(Scheduling, other_writers)._replace(lacks_for_goals=lambda _: ["a mapping that shows which pods exist"])
+SCHEDULING = of_failover(Scheduling, other_writers)._replace(lacks_for_goals=_lack_for_bindings)

@@ -32,6 +32,10 @@ class Moved(NamedTuple):
 
 def of_failover(make: type[Abstraction], leaves_out: Callable[[Cluster], list[str]]) -> RefinementMap:
     """Return the refinement mapping. The objects of a state count as created in the order of the abstraction's `kinds`."""
+    # Each fault of this model takes from a budget. Other moves with such an action have to happen, as when a kubelet reports that
+    # a terminating pod is not ready.
+    faults_of_theorems = {fault for theorem in make.specification.theorems.values() for fault in theorem.assumptions.faults}
+    progress = make.progress._replace(unneeded=make.progress.unneeded | faults_of_theorems)
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         cluster, localized = model.system, dict[Explained, Abstract]()
@@ -55,7 +59,7 @@ def of_failover(make: type[Abstraction], leaves_out: Callable[[Cluster], list[st
                 localized[explained] = abstraction.localize(explained)
             return localized[explained]
 
-        return Reading(make(()).world(), [], [*taken], translate)
+        return Reading(make(()).world(), [], [*taken], translate, progress=progress)
 
     def uncovered(model: Model) -> list[str]:
         return leaves_out(model.system) if isinstance(model.system, Cluster) else ["other systems than failover"]

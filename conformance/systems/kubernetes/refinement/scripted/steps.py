@@ -40,7 +40,8 @@ def of_scripts(make: type[Abstraction]) -> RefinementMap:
         positions = range(1 - len(setup), 1)
         prepared = [(0, Position(steps=steps - 1), Event("set up"), Taken(Position(steps=steps))) for steps in positions]
         start = make(writes)
-        return Reading(start.world(), [First(known(freeze(start.state())), frozenset())], [*taken], translate, prepared)
+        first = First(known(freeze(start.state())), frozenset())
+        return Reading(start.world(), [first], [*taken], translate, prepared, progress=make.progress)
 
     return RefinementMap(make.specification, leaves_out, read)
 

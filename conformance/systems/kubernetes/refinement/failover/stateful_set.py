@@ -1,0 +1,29 @@
+"""A StatefulSet on a control plane that fails, in the terms of models/stateful_set.py.
+
+This model has kubelets, so the goal is checked without assuming that pods start and terminate.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement import stateful_set
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Explained
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Moved, beyond, of_failover
+from kubeproof.models.logic import TRUE
+
+
+class StatefulSet(stateful_set.StatefulSet):
+    """The writes of this model have no actor, so the task of the move tells which are the controller's."""
+
+    progress = stateful_set.StatefulSet.progress._replace(settled=TRUE)
+
+    def take(self, writes: Iterable[Write], step: Moved) -> Explained:
+        if step.move.task.kind == "statefulsets":
+            writes = [write._replace(actor=stateful_set.AGENT) for write in writes]
+        return super().take(writes, step)
+
+
+STATEFUL_SET = of_failover(StatefulSet, lambda cluster: beyond(cluster, "statefulset", SCALINGS))
