@@ -311,13 +311,17 @@ def send(do: Action, n: Candidate, r: Request) -> None:
     do.set(awaited, lambda k, s: ite(k == n, (s == r) & ~empties(r), awaited(k, s)))
 
 
-@election.action
-def elector_try(do: Action, n: Candidate, r: Request) -> None:
-    """A candidate requests the Lease, if it is the holder, or if there is none, or if the lease of the holder has expired."""
+def request_lease(do: Action, n: Candidate, r: Request) -> None:
     send(do, n, r)
     do.require(~empties(r), "names_itself")
     do.require(over(r) == observed_version(n), "observed_version")
     do.require(free(over(r)) | holder(over(r), n) | expired(n), "free_or_own_or_expired")
+
+
+@election.action
+def elector_try(do: Action, n: Candidate, r: Request) -> None:
+    """A candidate requests the Lease, if it is the holder, or if there is none, or if the lease of the holder has expired."""
+    request_lease(do, n, r)
 
 
 @election.action
@@ -932,6 +936,34 @@ election.never(
         pair,
         equal_clocks & forall(Passage, Candidate, lambda p, n: elapsed(p, n) == ticks(p, n)),
         ends=forall(Candidate, lambda n: runs(n) >> ~working(n)),
+        cycle=["time_passes"],
+    ),
+)
+
+
+def declare_single_run() -> Callable[..., None]:
+    """Return `elector_try` of a component that neither exits nor calls Run again when Run has returned."""
+
+    def elector_try(do: Action, n: Candidate, r: Request) -> None:
+        """A candidate requests the Lease, unless it has been leader and is no longer."""
+        request_lease(do, n, r)
+        has_led = exists(Request, Version, lambda s, w: (sender(s) == n) & accepted(s, w))
+        do.require(guarded(n) | ~has_led, "run_has_not_returned")
+
+    return elector_try
+
+
+election.never(
+    "elastic_agent_4542",
+    "A leader that has stepped down stays up, but never campaigns again.",
+    breaks="a_candidate_leads",
+    actions=[declare_single_run()],
+    script=Script(
+        (*takes(0, 0), "elector_stop", looks(0), "time_passes"),
+        pair,
+        equal_clocks
+        & forall(Passage, Candidate, lambda p, n: (elapsed(p, n) == ticks(p, n)) & (lease_duration(n) <= ticks(p, n))),
+        ends=forall(Candidate, lambda n: runs(n) >> working(n)),
         cycle=["time_passes"],
     ),
 )
