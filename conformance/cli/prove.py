@@ -141,6 +141,8 @@ def proof_lines(result: Result, explain: bool) -> list[str]:
     if "obligations" not in details or (details.get("evidence") and result.verdict is Verdict.INVALID):
         return [f"{coloured(result.verdict)}  {printable(result.message)}"]
     counts = (details["obligations"], 6), ("obligations", 0), (details["proved"], 6), ("proved", 0)
+    if "steps" in details:  # A run has refuted it.
+        counts = (details["steps"], 6), ("steps      ", 0), ("", 6), ("      ", 0)
     cells = row((result.subject, NAME), *counts, (counted(result), 0), (f"{result.seconds:6.1f} s  {_of_second(details)}", 0))
     lines = [f"{coloured(result.verdict)}  {cells}", *_wrong(result)]
     if explain:
