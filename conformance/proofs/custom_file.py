@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kubeproof.conformance.explore.own_file import File
+from kubeproof.conformance.proofs.precedence import find_ambiguous_implication
 from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.mistakes import Mistake, require_well_formed
@@ -54,11 +55,18 @@ def import_specification(name: str) -> Iterator[SpecificationFile]:
     file = File(path, MODULE)
     with redirect_stdout(sys.stderr), file.imported() as module:
         found = SpecificationFile(file, vars(module), choose_specification(file, vars(module), chosen))
+        _require_parentheses(file, found.spec)
         try:
             require_well_formed(found.spec)
             yield found
         except Mistake as mistake:
             raise found.explain(mistake) from None
+
+
+def _require_parentheses(file: File, spec: Specification) -> None:
+    for path in sorted({Path(path) for path, _ in spec.origins.values()}):
+        if path.is_relative_to(file.path.parent) and (line := find_ambiguous_implication(path.read_bytes())):
+            raise file.wrong("Python binds >> tighter than & and |: write (a & b) >> c, or a & (b >> c)", path, line)
 
 
 def choose_specification(file: File, namespace: Mapping[str, object], chosen: str | None) -> Specification:

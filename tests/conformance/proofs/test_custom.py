@@ -186,6 +186,8 @@ def test_a_theorem_is_proven_and_a_lost_wake_up_gets_a_lasso(prove):
         (HEAD + "\0", 1, "binary"),
         (HEAD + "raise SystemExit\n", 6, "SystemExit"),
         (HEAD + LOCK.replace("b(n) & b(m)", "b(n) and b(m)"), 16, "write & | ~"),
+        (HEAD + LOCK.replace("(b(n) & b(m))", "b(n) & b(m)"), 16, "write (a & b) >> c"),
+        (HEAD + LOCK.replace(">> (n == m)", ">> (n == m) | (c(n))"), 16, "write (a & b) >> c"),
         (HEAD + LOCK.replace("~a(m)", "not a(m)"), 8, "write & | ~"),
         (HEAD + LOCK.replace("do.add(a, n)", "do.add(a, number(1))"), 9, "expected sort node"),
         (HEAD + LOCK.replace("do.add(a, n)", "do.add(a(n))"), 9, "write do.add(relation, x)"),
