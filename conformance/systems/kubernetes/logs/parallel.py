@@ -7,17 +7,20 @@ an error, or if the log begins again in it.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from contextlib import closing
 from functools import partial
 from itertools import chain
 from math import inf
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.format import Incomplete
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs import pieces
 from kubeproof.conformance.systems.kubernetes.logs.audit import AuditReader
 from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.exports import Boundary, Export
 from kubeproof.conformance.systems.kubernetes.logs.facts import Malformed, Outcome
 from kubeproof.conformance.systems.kubernetes.logs.lines import Lines
 from kubeproof.conformance.systems.kubernetes.logs.order import Extent, Ordered, Spill
@@ -44,6 +47,8 @@ class _Summary(NamedTuple):
     versioned: list[Extent]
     timed: list[Extent]
     renewals: list[Extent]
+    export_lines: Sequence[int] = ()
+    """If the piece is of an export, the lines of its events."""
 
 
 class ParallelReader:
@@ -73,9 +78,31 @@ class ParallelReader:
         for first in blocks:
             self._read_pieces(pieces.gather(chain((first,), blocks)))
 
+    def read_export(self, export: Export) -> None:
+        """Read an export. If it is long, workers also take the events out of its records."""
+        blocks = export.blocks()
+        self._read_here(pieces.take_blocks(blocks, FEW_PIECES * pieces.PIECE_BYTES))
+        if export.boundary is None:
+            self._read_here(blocks)
+            return
+        with closing(self._adopt_records(export, export.chunks, export.boundary)) as export.chunks:
+            self._read_here(blocks)
+
+    def _adopt_records(self, export: Export, chunks: Iterator[bytes], boundary: Boundary) -> Generator[bytes]:
+        """Yield the chunks that are left to the export. Pieces end where records seem to, and a wrong guess only costs time."""
+        spill = Spill()
+        work = partial(_summarise_records, spill, boundary)
+        with closing(map_in_order(work, pieces.gather(chunks, boundary.find_last), self._jobs, self._limits.check)) as results:
+            for piece, summary in results:
+                if summary is not None and export.is_waiting_at(boundary) and self._servers.keeps_clock(summary.journal.times):
+                    self._adopt(summary, spill)
+                    export.skip(summary.export_lines)
+                else:
+                    yield from piece
+
     def _read_pieces(self, tasks: Iterable[Piece]) -> None:
         spill = Spill()
-        with closing(map_in_order(partial(_summarise, spill), tasks, self._jobs, self._limits.check)) as results:
+        with closing(map_in_order(partial(_summarise_lines, spill), tasks, self._jobs, self._limits.check)) as results:
             for piece, summary in results:
                 if summary is not None and self._servers.keeps_clock(summary.journal.times):
                     self._adopt(summary, spill)
@@ -103,19 +130,29 @@ class ParallelReader:
         lines.events += summary.events
 
 
-def _summarise(spill: Spill, piece: Piece) -> _Summary | None:
+def _summarise_lines(spill: Spill, piece: Piece) -> _Summary | None:
+    return _summarise(spill, pieces.read_piece(piece))
+
+
+def _summarise_records(spill: Spill, boundary: Boundary, piece: list[bytes]) -> _Summary | None:
+    export = Export("", boundary.enclose(piece))
+    summary = _summarise(spill, export.blocks())
+    return summary and summary._replace(export_lines=export.list_lines())
+
+
+def _summarise(spill: Spill, blocks: Iterable[bytes]) -> _Summary | None:
     """Read a piece in a worker. Return None if it has an error."""
     facts = Sorted(Ordered("at", inf), Ordered("ended", inf), Ordered("ended", inf))
     context = Context(Clocks(), Streams(lambda *_: None), Processes(), facts.renewals, Audited())
     journal = Journal(context.clocks, context.processes)
     lines = Lines(AuditReader(context, journal), context.streams, 0)
     try:
-        for block in pieces.read_piece(piece):
+        for block in blocks:
             facts.add(lines.read(block))
-    except Malformed:
+    except (Malformed, InvalidInput, Incomplete):
         return None
-    extents = [ordered.hand_over(spill) for ordered in facts]
-    return _Summary(lines.place, lines.events, lines.cut, journal, context.processes, context.audited, *extents)
+    versioned, timed, renewals = [ordered.hand_over(spill) for ordered in facts]
+    return _Summary(lines.place, lines.events, lines.cut, journal, context.processes, context.audited, versioned, timed, renewals)
 
 
 def _read_renumbered(spill: Spill, place: int, clock: int, actors: dict[int, int], extent: Extent) -> list[Any]:

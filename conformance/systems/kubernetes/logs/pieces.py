@@ -1,11 +1,10 @@
-"""Splits a log into pieces of whole lines, each of which is a task for a worker."""
+"""Splits a log into pieces of whole lines or records, each of which is a task for a worker."""
 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
-from itertools import chain
 from typing import NamedTuple
 
 from kubeproof.conformance.run.ndjson import BLOCK_BYTES
@@ -50,17 +49,24 @@ def open_ranges(path: str, start: bytes) -> Iterator[list[Range]]:
         yield _find_ranges(file.fileno()) if is_text else []
 
 
-def gather(blocks: Iterator[bytes]) -> Iterator[list[bytes]]:
-    """Yield pieces of blocks. An exception follows the blocks before it, since these may have an earlier error."""
-    for first in blocks:
-        piece: list[bytes] = []
-        try:
-            for block in take_blocks(chain((first,), blocks), PIECE_BYTES):
-                piece.append(block)  # noqa: PERF402 - it must be kept if the next one fails
-        except Exception:
-            yield piece
-            raise
-        yield piece
+def gather(blocks: Iterable[bytes], find_end: Callable[[bytes], int] = len) -> Iterator[list[bytes]]:
+    """Yield pieces of blocks. `find_end` says how much of its last block belongs to a piece."""
+    piece: list[bytes] = []
+    size = 0
+    try:
+        for block in blocks:
+            size += len(block)
+            if size < PIECE_BYTES:
+                piece.append(block)
+            else:
+                end = find_end(block)
+                yield [*piece, block[:end]]
+                piece = [block[end:]]
+                size = 0
+    except Exception:
+        yield piece  # It may have an earlier error.
+        raise
+    yield piece
 
 
 def take_blocks(blocks: Iterable[bytes], size: int) -> Iterator[bytes]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Generator, Iterable, Iterator, Sequence
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from itertools import chain
 from typing import Any, NamedTuple
@@ -46,15 +46,12 @@ KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
 
 
 class Source(NamedTuple):
-    """A file whose lines a reader understands. If these are not its own, `lines` has where each of them is in the file.
-
-    It `is_verbatim` unless they are taken out of other text.
-    """
+    """A file whose lines a reader understands. It `is_verbatim` unless they are taken out of other text, as by an `export`."""
 
     path: str
     blocks: Iterator[bytes]
     reader: type[Any]
-    lines: Sequence[int] | None = None
+    export: Export | None = None
     is_verbatim: bool = False
 
 
@@ -77,7 +74,7 @@ def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits
     first = next(chunks, b"")
     if is_export(first):
         export = Export(path, chain((first,), chunks))
-        return Source(path, export.blocks(), AuditReader, export.lines)
+        return Source(path, export.blocks(), AuditReader, export)
     blocks = whole_lines(chain((first,), chunks), path, limits)
     if _has_indented_objects(first):
         blocks = one_line_each(blocks)
@@ -155,19 +152,17 @@ class Sources:
         """Add the facts of all files to `facts`. Long audit logs are read by `jobs` processes."""
         for number, source in enumerate(self._sources):
             with self._reading(number, context) as lines:
-                if source.reader is not AuditReader or jobs == 1:
+                if source.reader is AuditReader and jobs > 1:
+                    _read_in_parallel(source, ParallelReader(lines, context, facts, jobs, limits))
+                else:
                     for block in source.blocks:
                         facts.add(lines.read(block))
-                elif source.is_verbatim:
-                    ParallelReader(lines, context, facts, jobs, limits).read_file(source.path, source.blocks)
-                else:
-                    ParallelReader(lines, context, facts, jobs, limits).read_stream(source.blocks)
 
     def place(self, place: int) -> tuple[str, int]:
         """The file and the line of a place."""
         number, line = divmod(place, LINES)
         source = self._sources[number]
-        return source.path, line if source.lines is None else source.lines[line]
+        return source.path, line if source.export is None else source.export.lines[line]
 
     @contextmanager
     def _reading(self, number: int, context: Context) -> Iterator[Lines]:
@@ -182,6 +177,15 @@ class Sources:
             self.events += lines.events
         if lines.cut:
             self.remarks.append(f"{source.path}: {_left_out(lines)}")
+
+
+def _read_in_parallel(source: Source, reader: ParallelReader) -> None:
+    if source.export is not None:
+        reader.read_export(source.export)
+    elif source.is_verbatim:
+        reader.read_file(source.path, source.blocks)
+    else:
+        reader.read_stream(source.blocks)
 
 
 def _left_out(lines: Lines) -> str:

@@ -38,6 +38,7 @@ def adopted(monkeypatch):
         adopt(self, summary, spill)
 
     monkeypatch.setattr(parallel.ParallelReader, "_adopt", count)
+    monkeypatch.setattr(parallel, "FEW_PIECES", 1)
     monkeypatch.setattr(pieces, "PIECE_BYTES", 3000)
     monkeypatch.setattr(ndjson, "BLOCK_BYTES", 2000)
     monkeypatch.setattr(exports, "BATCH", 2)
@@ -65,14 +66,21 @@ FORMS = {
     "gzip": gzip.compress(TEXT.encode()),
     "UTF-16": TEXT.encode("utf-16"),
     "prefixed": "".join(f"2026-01-01T00:00:00Z stdout F {line}" for line in LINES),
-    **{name: ENVELOPES[name](EVENTS) for name in ("filter-log-events", "AKS", "GKE's sink")},
+    **{name: wrap(EVENTS) for name, wrap in ENVELOPES.items()},
+    "compressed export": gzip.compress(ENVELOPES["filter-log-events"](EVENTS).encode()),
 }
 
 
 @pytest.mark.parametrize("data", FORMS.values(), ids=FORMS)
 def test_each_form_of_a_log(tmp_path, adopted, data):
     assert check_both_ways(save(tmp_path, data)).property == "one_active_leader"
-    assert sum(adopted) > len(EVENTS) / 2
+    assert sum(adopted) > len(EVENTS) / 3
+
+
+def test_text_that_only_looks_like_the_start_of_a_record(tmp_path, adopted):
+    records = [{"message": line, "parts": [{}, {"message": ""}] * (number % 3 == 0)} for number, line in enumerate(LINES)]
+    assert check_both_ways(save(tmp_path, json.dumps(records))).details["events"] == len(LINES)
+    assert adopted
 
 
 WRONG_FIELD = json.dumps(EVENTS[0] | {"verb": 7}) + "\n"
@@ -105,8 +113,9 @@ def test_damaged_logs(tmp_path, adopted, pack, text, expected):
         (gzip.compress((TEXT + WRONG_FIELD).encode())[:-4], f":{len(LINES) + 1}: verb"),
         (ENVELOPES["AKS"](EVENTS)[:-40], "the last line is truncated"),
         (ENVELOPES["AKS"](EVENTS) + "done", "expected a JSON object or array"),
+        (ENVELOPES["AKS"]([*EVENTS, EVENTS[0] | {"verb": 7}]) + "done", f":{len(LINES) + 1}: verb"),
     ],
-    ids=["gzip", "error before that of gzip", "export", "text after an export"],
+    ids=["gzip", "error before that of gzip", "export", "text after an export", "error before that text"],
 )
 def test_damaged_ends(tmp_path, adopted, data, expected):
     assert expected in check_both_ways(save(tmp_path, data)).message
@@ -127,14 +136,14 @@ def test_a_worker_checks_by_itself(tmp_path):
 
 
 def test_a_lost_worker_rules_out_holds(tmp_path, adopted, monkeypatch):
-    summarise = parallel._summarise
+    summarise = parallel._summarise_lines
 
     def crash(spill, piece):
         if piece.begin == 0:
             os.kill(os.getpid(), signal.SIGKILL)
         return summarise(spill, piece)
 
-    monkeypatch.setattr(parallel, "_summarise", crash)
+    monkeypatch.setattr(parallel, "_summarise_lines", crash)
     result = check_file(str(save(tmp_path, TEXT)), None, Limits(), jobs=2)
     assert (result.verdict, adopted) == (Verdict.UNKNOWN, [])
     assert "worker 1 was killed" in result.message
