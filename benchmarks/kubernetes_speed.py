@@ -1,12 +1,13 @@
 """How fast audit logs of Kubernetes are checked, and how much memory that takes, by the length of the log.
 
-The log is that of a cluster with a constant number of objects, written with the policy of docs/checking-kubernetes.md. Wanted on
-one core: at least 80,000 events a second, and memory that does not grow with the log. Arguments are other logs to measure.
+The log is that of a cluster with a constant number of objects, written with the policy of docs/checking-kubernetes.md. Arguments
+are other logs to measure. Only the rate with workers is by the clock, and needs an idle machine.
 """
 
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 import tempfile
@@ -18,7 +19,7 @@ from typing import Any
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.format import Recording
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.ndjson import text_blocks
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
@@ -133,7 +134,7 @@ class Log:
 
 
 def events_a_second(path: Path) -> float:
-    """Of processor time, in the fastest of several checks."""
+    """Of processor time in one process, in the fastest of several checks."""
     best, events = float("inf"), 0
     for _ in range(ROUNDS):
         begun = time.process_time()
@@ -143,6 +144,20 @@ def events_a_second(path: Path) -> float:
             raise SystemExit(f"{path}: {result.verdict}: {result.message}")
         events = int(str(result.details["events"]))
     return events / best
+
+
+def describe_workers(path: Path) -> str:
+    """Return the rate with a worker for each processor, and their share of the work, in the fastest of several checks."""
+    jobs = available_processors()
+    rounds = []
+    for _ in range(ROUNDS):
+        before = os.times()
+        result = check_file(str(path), None, Limits(), jobs=jobs)
+        user, system, workers_user, workers_system, _ = [now - then for now, then in zip(os.times(), before, strict=True)]
+        workers = workers_user + workers_system
+        rounds.append((int(str(result.details["events"])) / result.seconds, workers / (workers + user + system)))
+    speed, share = max(rounds)
+    return f"{speed:,.0f} events a second with {jobs} workers, which take {share:.0%} of the processor time"
 
 
 def measure_cost_of_rules(path: Path) -> float:
@@ -176,7 +191,8 @@ def main() -> None:
         # A child inherits the peak of its parent (getrusage(2)), so memory is measured before this process checks a log.
         for path, memory in [(path, peak_memory_mb(path)) for path in paths]:
             size, speed = path.stat().st_size / 1e6, events_a_second(path)
-            print(f"{path.name}: {size:,.0f} MB, {speed:,.0f} events a second, {memory:.0f} MB of memory")
+            print(f"{path.name}: {size:,.0f} MB, {speed:,.0f} events a second in one process, {memory:.0f} MB of memory")
+            print(f"{path.name}: {describe_workers(path)}")
         print(f"{paths[0].name}: the rules about controllers multiply the time by {measure_cost_of_rules(paths[0]):.2f}")
 
 
