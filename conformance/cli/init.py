@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+from itertools import chain
 from pathlib import Path
 
 import click
@@ -24,6 +25,8 @@ MANIFESTS = """\
 manifests = [
 {entries}]
 """
+HIDDEN = (".deploy", ".helm", ".k8s", ".kubernetes")
+"""The usual hidden folders with manifests. Other hidden ones are not searched."""
 EXAMPLES = Path(__file__).with_name("examples")
 """The inputs of the README."""
 
@@ -84,7 +87,8 @@ def _find_entries(root: Path) -> dict[str, str]:
     from kubeproof.conformance.systems.kubernetes.inputs.applications import name_paths, search_folder
 
     entries = {}
-    for each in search_folder(root, Limits()):
+    folders = [root, *[root / name for name in HIDDEN if (root / name).is_dir()]]
+    for each in chain.from_iterable(search_folder(folder, Limits()) for folder in folders):
         if each.may_have_pods():
             fields = {"files": name_paths(each), "values": [*each.chart.values] if each.chart else []}
             written = [f"{name} = {json.dumps(paths, ensure_ascii=False)}" for name, paths in fields.items() if paths]

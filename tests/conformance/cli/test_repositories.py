@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -220,3 +221,9 @@ def test_the_output_of_a_dry_run():
     write({"out.txt": f"{head}MANIFEST:\n---\n# Source: shop/templates/web.yaml\n{BOTH}\nNOTES:\n1. Visit: a: [\n---\nThanks"})
     found = [(str(each), each.origin.line) for each in read_manifests(["out.txt"], Limits())]
     assert found == [("Deployment web", 11), ("PodDisruptionBudget web", 27)]
+
+
+def test_init_finds_manifests_in_the_usual_hidden_folders():
+    write({".k8s/web.yaml": BOTH, ".cache/web.yaml": BOTH})
+    CliRunner().invoke(cli, ["init"], catch_exceptions=False)
+    assert tomllib.loads(Path("kubeproof.toml").read_text()) == {"manifests": [{"files": [".k8s"]}]}
