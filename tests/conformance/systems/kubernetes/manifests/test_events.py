@@ -10,6 +10,7 @@ import pytest
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
+from kubeproof.conformance.systems.kubernetes.manifests.cluster.api import Api
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.events import parse_event
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import Examiner, explore
@@ -224,6 +225,15 @@ def test_thousands_of_replicas_are_explored():
     problem = Problem((*b.nodes(3), quota, b.workload("web", 5_000)))
     (stopped,) = explore(problem, ["rollout"], Limits(0.2)).outcomes
     assert "time limit" in stopped.reasons[0]
+
+
+@pytest.mark.parametrize(("copies", "is_exceeded"), [(4, False), (5, True)])
+def test_copies_of_pods_add_up_in_a_quota(copies, is_exceeded):
+    quota = b.namespaced("ResourceQuota", "cpu", hard={"requests.cpu": "2", "resourcequotas": "1"})
+    namespace = quota["metadata"]["namespace"]
+    spec = {"containers": [{"name": "a", "resources": {"requests": {"cpu": "250m"}}}]}
+    pod = {"kind": "Pod", "metadata": {"name": "a", "namespace": namespace}, "spec": spec, "status": {}}
+    assert Api([quota]).exceeds_quota(namespace, [(pod, 4), (pod, copies)]) is is_exceeded
 
 
 def test_many_changes_at_once_equal_the_single_ones():
