@@ -8,7 +8,8 @@ import click
 
 from kubeproof.conformance.cli.completion import completing
 from kubeproof.conformance.cli.options import cluster_option, limit_options
-from kubeproof.conformance.cli.output import Report, print_table, row
+from kubeproof.conformance.cli.output import Report, row
+from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.report.results import coloured, lines_for_people, printable
 from kubeproof.conformance.run.verdict import Result
 

@@ -8,7 +8,7 @@ from importlib.util import find_spec
 
 import click
 
-from kubeproof.conformance.cli.output import print_table
+from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.run.extras import how_to_get
 
 EXTRAS = {

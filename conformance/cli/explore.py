@@ -21,7 +21,8 @@ from kubeproof.conformance.cli.options import (
     set_option,
     threads_option,
 )
-from kubeproof.conformance.cli.output import Report, print_table
+from kubeproof.conformance.cli.output import Report
+from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result

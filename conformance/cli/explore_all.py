@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kubeproof.conformance.cli.output import Job, Report, print_table
+from kubeproof.conformance.cli.output import Job, Report
+from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.report.failover_table import NO_HAZARD, assign_letters, make_legend, make_rows
 from kubeproof.conformance.report.results import coloured, printable

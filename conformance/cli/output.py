@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -23,7 +22,6 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.executor import Executor
 
 INTERNAL_ERROR = 4
-WIDEST = 1000
 _OUR_BUG = "internal error, please report it: "
 
 
@@ -34,21 +32,6 @@ def row(*cells: tuple[object, int]) -> str:
         for value, width in cells
     )
     return "  ".join(texts).rstrip()
-
-
-def print_table(rows: Iterable[Sequence[str]]) -> None:
-    """Print texts in columns. On a narrow terminal, cells have several lines; otherwise each row is one line."""
-    from rich.console import Console
-    from rich.table import Table
-    from rich.text import Text
-
-    table = Table(box=None, show_header=False, padding=(0, 2, 0, 0), pad_edge=False)
-    for cells in rows:
-        table.add_row(*[Text(printable(cell)) for cell in cells])
-    console = Console(width=None if sys.stdout.isatty() else WIDEST)
-    with console.capture() as capture:
-        console.print(table)
-    print(*(line.rstrip() for line in capture.get().splitlines()), sep="\n", flush=True)
 
 
 def place_of(result: Result) -> tuple[str, int]:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 
-from kubeproof.conformance.run.terminal import escape, get_unescaped_stderr
+from kubeproof.conformance.run.terminal import get_unescaped_stderr, rewrite_line
 
 
 @contextmanager
@@ -15,8 +16,8 @@ def progress() -> Iterator[Callable[[str], None] | None]:
     if not sys.stderr.isatty():
         yield None
         return
-    from rich.console import Console
-    from rich.text import Text
-
-    with Console(file=get_unescaped_stderr()).status("") as status:
-        yield lambda text: status.update(Text(escape(text)))
+    show = partial(rewrite_line, get_unescaped_stderr())
+    try:
+        yield show
+    finally:
+        show("")

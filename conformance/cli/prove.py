@@ -93,7 +93,11 @@ def prove(
         limits = Limits(report.time_limit, report.memory_limit)
         aliases = find_ids(property_ or "")
         judged = check_all_mutants(names, how, limits) if mutants else prove_all(names, property_, how, limits, aliases)
-        results = [report.print(result, lambda each: lines(each, explain)) for result in judged]
+        results = []
+        for result in judged:
+            if show is not None:
+                show("")
+            results.append(report.print(result, lambda each: lines(each, explain)))
     if not report.as_json:
         for source in dict.fromkeys(each.details["strengthening"] for each in results if "strengthening" in each.details):
             click.echo(f"\n# These invariants were found and proven. Paste them into the file to keep the proof.\n{source}")

@@ -9,7 +9,7 @@ from typing import TextIO
 
 from kubeproof.conformance.explore.explorer import Exploration, Statistics
 from kubeproof.conformance.run.limits import resident_mb
-from kubeproof.conformance.run.terminal import get_unescaped_stderr
+from kubeproof.conformance.run.terminal import get_unescaped_stderr, rewrite_line
 
 EVERY_S = 0.2
 
@@ -31,17 +31,12 @@ def progress_line(stream: TextIO | None = None) -> Iterator[Callable[[Exploratio
         now = time.monotonic()
         if now - last >= EVERY_S:
             last = now
-            _rewrite(stream, line(exploration.statistics, now - begun))
+            rewrite_line(stream, line(exploration.statistics, now - begun))
 
     try:
         yield show
     finally:
-        _rewrite(stream, "")
-
-
-def _rewrite(stream: TextIO, text: str) -> None:
-    stream.write(f"\r\x1b[K{text}")
-    stream.flush()
+        rewrite_line(stream, "")
 
 
 def line(found: Statistics, seconds: float) -> str:

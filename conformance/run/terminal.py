@@ -6,10 +6,11 @@ The escapes are those of JSON, so that a line of `--json` keeps its value.
 
 from __future__ import annotations
 
+import os
 import re
 import sys
 from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from io import TextIOWrapper
 from typing import Any, TextIO
 
@@ -75,3 +76,13 @@ def get_unescaped_stderr() -> TextIO:
     """Return standard error for kubeproof's own commands: annotations and progress lines. Escape users' text in them."""
     stream: TextIO = getattr(sys.stderr, "unescaped", sys.stderr)
     return stream
+
+
+def rewrite_line(terminal: TextIO, text: str) -> None:
+    """Replace the current line of a terminal. The text is cut to its width, as only one row can be erased."""
+    line = " ".join(escape(text).split())
+    with suppress(OSError):
+        if columns := os.get_terminal_size(terminal.fileno()).columns:
+            line = line[: columns - 1]
+    terminal.write(f"\r\x1b[K{line}")
+    terminal.flush()
