@@ -41,13 +41,7 @@ for (const root of document.querySelectorAll(".time-axis")) {
     const span = shown[1] - shown[0], percent = (time) => Math.min(100, Math.max(0, (100 * (time - shown[0])) / span));
     chart.replaceChildren();
     make(chart, "span", "hint", `${stamp(shown[0]).slice(5, 10)}, UTC`);
-    const axis = make(chart, "div", "axis");
-    const steps = [0.01, 0.05, 0.1, 0.5, 1, 2, 5, 10, 30, 60, 300, 600, 1800, 3600, 21600, 86400];
-    const step = steps.find((each) => span / each <= 10) ?? 86400 * Math.ceil(span / 864000);
-    for (let tick = Math.ceil(shown[0] / step) * step; tick < shown[1]; tick += step) {
-      const text = stamp(tick + 0.001), label = step >= 21600 ? text.slice(5, 16).replace("T", " ") : text.slice(11, step < 1 ? 22 : 19);
-      make(axis, "span", "", label).style.left = `${percent(tick)}%`;
-    }
+    make(chart, "div", "axis");
     for (const lane of lanes) {
       make(chart, "span", "name", lane.name);
       const row = make(chart, "div", "row");
@@ -63,12 +57,41 @@ for (const root of document.querySelectorAll(".time-axis")) {
     fitLabels();
   }
 
+  // The ticks are as far apart as their labels need at the present width.
+  function drawTicks() {
+    const axis = chart.querySelector(".axis"), span = shown[1] - shown[0];
+    const label = (time, step) => {
+      const text = stamp(time + 0.001);
+      return step >= 21600 ? text.slice(5, 16).replace("T", " ") : text.slice(11, step < 1 ? 22 : 19);
+    };
+    axis.replaceChildren();
+    const character = make(axis, "span", "", "0").getBoundingClientRect().width, width = Math.max(axis.clientWidth, 1);
+    const shortest = (step) => span * Math.max(0.1, ((label(0, step).length + 2) * character) / width);
+    const steps = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200];
+    const step = steps.find((each) => each >= shortest(each)) ?? 86400 * Math.ceil(shortest(86400) / 86400);
+    axis.replaceChildren();
+    for (let tick = Math.ceil(shown[0] / step) * step; tick < shown[1]; tick += step) {
+      const text = label(tick, step), left = (width * (tick - shown[0])) / span;
+      // The date stands to the left of the axis, and the right margin has room for half a short label.
+      const half = (text.length * character) / 2;
+      if (left >= half - character && left + half <= width + 4 * character) make(axis, "span", "", text).style.left = `${left}px`;
+    }
+  }
+
   // A band that is too narrow for its label says only "stale" or "Lease", or nothing. Its tooltip has all.
   function fitLabels() {
+    drawTicks();
     const bands = [...chart.querySelectorAll(".band:not(.is-gap)")];
     for (const band of bands) band.textContent = band.title;
     for (const shorter of [(text) => /^(stale|Lease) /.exec(text)?.[1] ?? "", () => ""])
       for (const band of bands.filter((each) => each.scrollWidth > each.clientWidth)) band.textContent = shorter(band.title);
+    // The label of a gap may be longer than the gap, but ends before the next band and the edge. Else it is only the duration.
+    for (const gap of chart.querySelectorAll(".band.is-gap")) {
+      const starts = [...gap.parentNode.querySelectorAll(".band")].map((each) => each.offsetLeft).filter((left) => left > gap.offsetLeft);
+      const room = Math.min(gap.parentNode.clientWidth, ...starts) - gap.offsetLeft;
+      gap.textContent = gap.title;
+      for (const shorter of [/[\d.,]+ (s|min)\b/.exec(gap.title)?.[0] ?? "", ""]) if (gap.scrollWidth > room) gap.textContent = shorter;
+    }
   }
   new ResizeObserver(fitLabels).observe(chart);
 
