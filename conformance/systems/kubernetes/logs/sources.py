@@ -73,14 +73,20 @@ def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits
     """Find the reader for a file, by the first of its lines that one understands. Those before it may be an ordinary log."""
     first = next(chunks, b"")
     if is_export(first):
-        export = Export(path, chain((first,), chunks))
+        export = Export(path, components.watch(path, chain((first,), chunks), limits))
         return Source(path, export.blocks(), AuditReader, export)
     blocks = whole_lines(chain((first,), chunks), path, limits)
     if _has_indented_objects(first):
         blocks = one_line_each(blocks)
-    rest: list[Source] = []
-    components.read(path, _take_ordinary(path, blocks, rest))
-    return rest[0] if rest else None
+    found: list[tuple[type[Any], Unwrap, bytes]] = []
+    components.read(path, _take_ordinary(path, blocks, found))
+    if not found:
+        return None
+    reader, unwrap, start = found[0]
+    blocks = chain((start,), blocks)
+    if reader is AuditReader and unwrap is not iter:
+        blocks = components.watch(path, blocks, limits)
+    return Source(path, unwrap(blocks), reader, is_verbatim=unwrap is iter)
 
 
 def _has_indented_objects(start: bytes) -> bool:
@@ -90,16 +96,15 @@ def _has_indented_objects(start: bytes) -> bool:
     return bool(_OF_KUBECTL.match(start) or _reader_in(next(one_line_each(iter((start,))))))
 
 
-def _take_ordinary(path: str, blocks: Iterator[bytes], rest: list[Source]) -> Iterator[bytes]:
-    """Yield the blocks before the first that a reader understands. From there on, the file is added to `rest`."""
+def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[Any], Unwrap, bytes]]) -> Iterator[bytes]:
+    """Yield the blocks before the first that a reader understands. That one is added to `found`, with its reader."""
     passed = 0
     has_lost_events = False
     with suppress(Incomplete):
         for block in blocks:
             # An API server may print its audit log among its own lines.
-            if (passed < RECOGNISED_LINES or b"auditID" in block) and (found := _reader_in(block)):
-                blocks = chain((b"\n" * passed + block,), blocks)
-                rest.append(Source(path, found[1](blocks), found[0], is_verbatim=found[1] is iter))
+            if (passed < RECOGNISED_LINES or b"auditID" in block) and (reading := _reader_in(block)):
+                found.append((*reading, b"\n" * passed + block))
                 return
             # If its backend fails, it prints a summary of each lost event (k8s.io/apiserver, pkg/audit/metrics.go).
             has_lost_events = has_lost_events or b"Error in audit plugin" in block

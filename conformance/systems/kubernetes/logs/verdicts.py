@@ -157,7 +157,8 @@ def _with_components(
     if components.skipped:
         remarks.append(f"lines that lack a time or a subject are skipped ({components.skipped:,})")
     remark = "; ".join(filter(None, remarks))
-    return Judged(found.events + components.count + components.skipped, verdicts, violations, remark=remark, not_judged=lacking)
+    lines = sum(entry.count for log in logs for entry in log.entries) + components.skipped
+    return Judged(found.events + lines, verdicts, violations, remark=remark, not_judged=lacking)
 
 
 def _why_not_checked(property_: Property, judge: Judge) -> str:

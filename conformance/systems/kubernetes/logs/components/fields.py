@@ -26,6 +26,7 @@ _HOSTS = "hostname host nodename k8snodename computer node instance instancename
 _PROGRAMS = "syslogidentifier ident appname programname unit systemdunit componentname component category service app job"
 _FILES = "filename filepath source"
 _PIDS = "pid procid"
+_NESTED = frozenset({dict, list})
 _PUNCTUATION = re.compile(r"[^a-z0-9]")
 _TAG = re.compile(r"([\w.-]{1,64}):(\S{1,255})")
 
@@ -55,8 +56,10 @@ def find_layout(paths: tuple[str, ...]) -> Layout:
     return Layout(*[tuple([path for name in names.split() for path in by_name.get(name, ())]) for names in meanings])
 
 
-def flatten(record: Mapping[Any, Any], prefix: str = "") -> Fields:
+def flatten(record: Mapping[str, Any], prefix: str = "") -> Fields:
     """Return the fields of a record, and of the objects in it."""
+    if not prefix and _NESTED.isdisjoint(map(type, record.values())):
+        return dict(record)
     fields: Fields = {}
     for name, value in record.items():
         path = f"{prefix}{name}"

@@ -71,12 +71,14 @@ def read_line(line: str, depth: int = 0) -> list[Message]:
 def read_record(fields: Fields, depth: int = 0) -> list[Message]:
     """Return the messages in the first field that has any. One that is known for messages is preferred."""
     layout = find_layout(tuple(fields))
-    time = next(filter(None, (read_value(fields[path]) for path in layout.times)), None)
+    time = None
+    for path in layout.times:
+        time = time or read_value(fields[path])
     for path in layout.texts or fields:
         text = fields[path]
         if not isinstance(text, str):
             continue
-        if path in OWN_TEXTS and not (text.startswith("{") or KLOG.search(text)):
+        if path in OWN_TEXTS and not (text.startswith("{") or KLOG.match(text)):
             return [_read_own(fields, path, time)]
         messages = [message for line in text.splitlines() for message in read_line(line, depth + 1)]
         if len(messages) == 1 and messages[0].time is None and path.lower().endswith(("message", "msg")):
@@ -91,15 +93,16 @@ def read_record(fields: Fields, depth: int = 0) -> list[Message]:
 
 def _read_own(fields: Fields, path: str, time: Time | None) -> Message:
     """Read a record that a process has written itself, so that the other fields belong to its message."""
-    others = dict(fields)
+    others = fields.copy()
     text = others.pop(path)
     parent = path[: path.rfind(".") + 1]
     logger = others.get(f"{parent}@module")
     found = find_message(_append_fields(f"{logger}: {text}" if logger else text, others, parent))
-    if found and found.pattern.kind in _ABOUT_OBJECTS:
+    origin = read_labels(fields)
+    if origin.name and found and found.pattern.kind in _ABOUT_OBJECTS:
         subjects = (f"{parent}pod", f"{parent}node")
-        others = {name: value for name, value in others.items() if not name.startswith(subjects)}
-    return Message(found, time, read_labels(others))
+        origin = read_labels({name: value for name, value in fields.items() if not name.startswith(subjects)})
+    return Message(found, time, origin)
 
 
 def _append_fields(text: str, fields: Fields, parent: str) -> str:

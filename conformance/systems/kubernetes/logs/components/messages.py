@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from enum import Enum, auto
+from functools import cache, lru_cache
 from typing import NamedTuple
 
 
@@ -119,7 +120,7 @@ PATTERNS = (
     _pattern(Kind.FORCED, "forcing restart", f"forcing restart(?:{_IDS})?"),
     _pattern(Kind.START, "newRaft ", rf"newRaft {_MEMBER} \[peers: \[[^\]]{{0,1000}}\], term: {_TERM}(?:{_STORED})?"),
     # hashicorp/raft logs no term here, but one without a configuration has none.
-    _pattern(Kind.START, "initial configuration", r"raft: [Ii]nitial configuration:? \(?index=(?P<term>0\b)?(?P<other>.*)"),
+    _pattern(Kind.START, "initial configuration", r"raft: [Ii]nitial configuration.{0,255}?\bindex=(?P<term>0\b)?(?P<other>.*)"),
     _quote(Kind.PEERS, "updating configuration", r"\{Suffrage:.*"),
     _quote(Kind.PEERS, "pipelining replication", _PEER),
     _quote(Kind.PEERS, "equestVote RPC", _PEER),
@@ -231,6 +232,10 @@ _KEYWORDS = tuple({each.keyword: None for each in PATTERNS})
 # In JSON, journalctl prints a message with colour codes as an array of bytes, which hides its keywords.
 _ENCODED = (*[each.encode() for each in _KEYWORDS], b'"MESSAGE":[', b'"MESSAGE": [', b'"MESSAGE" : [')
 _DIGITS = b"0123456789abcdef"
+_WITHOUT_DIGITS = [(each.keyword.encode().translate(None, _DIGITS).decode(), each) for each in PATTERNS]
+SHORT_TEXT = 2048
+"""Without times and ids most shorter texts repeat, so the patterns that they may match are remembered."""
+_compile = cache(re.compile)
 
 
 def find_keywords(block: bytes) -> set[int]:
@@ -254,7 +259,14 @@ def has_keyword(text: str) -> bool:
 
 def find_message(text: str) -> Found | None:
     """Return the first pattern that matches anywhere in a text."""
-    for pattern in PATTERNS:
-        if pattern.keyword in text and (found := re.search(pattern.expression, text)):
+    is_short = len(text) < SHORT_TEXT
+    for pattern in _find_candidates(text.encode(errors="replace").translate(None, _DIGITS)) if is_short else PATTERNS:
+        if pattern.keyword in text and (found := _compile(pattern.expression).search(text)):
             return Found(pattern, found.groupdict(), text, found.start() or text.find(pattern.keyword))
     return None
+
+
+@lru_cache(maxsize=1024)
+def _find_candidates(without_digits: bytes) -> list[Pattern]:
+    text = without_digits.decode()
+    return [pattern for keyword, pattern in _WITHOUT_DIGITS if keyword in text]

@@ -11,12 +11,17 @@ from kubeproof.conformance.systems.kubernetes.logs.components.fields import Fiel
 LEVELS = "trace|debug|debu|info|notice|warn|warning|error|erro|fatal|fata|panic|critical|unknown"
 
 _LABEL = re.compile(r"""(?<![\w.@/-])"?([\w.@/-]{1,128})(?:=|": ?|"=>)(?:"([^"]{0,512})"|([^\s,;"}]{0,512}))""")
-_NOT_A_NAME = re.compile(rf"(?i)(?:{LEVELS}|stdout|stderr|[a-z]|[ap]m|events|data|fields)")
+_DATES = "mon|tue|wed|thu|fri|sat|sun|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|[ap]m|utc"
+_NUMBERS = r"[+-]?[\d.hm]{1,32}[nµm]?s|(?-i:L)\d+"
+_NOT_A_NAME = re.compile(rf"(?i)(?:{LEVELS}|{_DATES}|{_NUMBERS}|stdout|stderr|[a-z]|events|data|line|message)")
 _NAME = re.compile(r"[^\W\d_]|^\d{1,3}(?:\.\d{1,3}){3}$")
 _WORD = re.compile(r"""[^\s|,;:"'`\[\](){}<>]+""")
 _PID = re.compile(r"(?<=\w)\[(\d{1,10})\]:")
-_FILE = re.compile(r"([^\s:\[{\"]{1,1024}?(?:/[^\s:/]{1,255}?|\.(?:log|txt|json|gz)[\w.]{0,32}))(?::\d{1,12}:|-\d{1,12}-|:)")
-"""What `grep -r` puts before a line, or before one of its context."""
+_FILE = re.compile(
+    r"""([^\s:\[{"]{1,1024}?\.(?:log|txt|json|gz)(?:\.\d{1,3})?)-\d{1,12}-"""
+    r"""|((?=[^\s:]{0,1024}?(?:/|\.log|\.txt|\.json))[^\s:\[{"]{1,1024}):(?:\d{1,12}:)?"""
+)
+"""What `grep -r` puts before a line of context, and before a line that matches."""
 
 
 class Origin(NamedTuple):
@@ -35,7 +40,7 @@ class Origin(NamedTuple):
 def split_file(line: str) -> tuple[str, str]:
     """Return the path with which a line starts, if it does, and the rest of the line."""
     found = _FILE.match(line)
-    return (found[1], line[found.end() :]) if found else ("", line)
+    return (found[1] or found[2], line[found.end() :]) if found else ("", line)
 
 
 def read_labels(fields: Fields) -> Origin:

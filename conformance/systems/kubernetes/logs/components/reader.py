@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import os
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.systems.kubernetes.logs.components.dates import complete_dates
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_ONCE_S, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.headers import Message, read_line, read_record
@@ -23,6 +26,8 @@ NEAR_LINES = 3
 _REPEATED = (Kind.HINT, Kind.UNREACHABLE, Kind.CORRUPT)
 _FAILURES = (Kind.CRASHES, Kind.LOG_LOST, Kind.DAMAGED)
 _UNCLEAR = (Kind.SOME_LEASE, Kind.SOME_TERM)
+_SIGNS = (b"leaderelection.go", b" at term ")
+"""Ordinary lines about leaders have these words, and audit events hardly ever."""
 _LOGGER = re.compile(r"(?<![\w.])([\w.]{0,64}raft): ")
 
 
@@ -42,10 +47,10 @@ def has_entries(block: bytes) -> bool:
 
 
 class ComponentLogs:
-    """Takes files. `count` is that of their entries, and `skipped` of the messages that are none."""
+    """Takes files. `skipped` counts the messages that have not become entries."""
 
     def __init__(self) -> None:
-        self.count = self.skipped = 0
+        self.skipped = 0
         self.paths: set[str] = set()
         """The files that have a message about leaders."""
         self.unplaced: dict[Kind, Unplaced] = {}
@@ -69,6 +74,16 @@ class ComponentLogs:
                     time = dated
                 self._add(path, line, Message(found, time, origin.within(heading) if heading.file else origin))
 
+    def watch(self, path: str, chunks: Iterable[bytes], limits: Limits) -> Iterator[bytes]:
+        """Pass on the chunks of an audit log. If they have ordinary lines among the events, read the file again for those."""
+        is_mixed = False
+        for chunk in chunks:
+            is_mixed = is_mixed or _has_ordinary_line(chunk)
+            yield chunk
+        if is_mixed and path != "-" and os.path.isfile(path):
+            self._logs = {key: log for key, log in self._logs.items() if log.path != path}
+            self.read(path, read_blocks(path, limits))
+
     def _add(self, path: str, line: int, message: Message) -> None:
         found, time, origin = message
         if found:
@@ -82,7 +97,6 @@ class ComponentLogs:
             if time.has_zone and time.ahead_s is not None and (not log.zones or log.zones[-1].ahead_s != time.ahead_s):
                 log.zones.append(time)
             if found:
-                self.count += 1
                 _append(log, _make_entry(log, line, found, time, origin.pid))
 
     def finished(self, near: float | None) -> list[Log]:
@@ -93,6 +107,17 @@ class ComponentLogs:
         for log in logs:
             _name_servers(log)
         return logs
+
+
+def _has_ordinary_line(chunk: bytes) -> bool:
+    for sign in _SIGNS:
+        at = chunk.find(sign)
+        while at >= 0:
+            # The status of a terminated container may quote the last 2 KB of its log.
+            if chunk.find(b"terminated", max(0, at - 4096), at) < 0:
+                return True
+            at = chunk.find(sign, at + 1)
+    return False
 
 
 def _make_entry(log: Log, line: int, found: Found, time: Time, pid: str) -> Entry:

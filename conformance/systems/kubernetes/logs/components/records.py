@@ -26,7 +26,8 @@ _COLUMN = re.compile(r"[^\W\d][\w .@/\[\]()-]{0,127}|@[\w.]{1,127}|")
 _JOURNAL_START = re.compile(r"__CURSOR=|\S{1,8} \d{4}-\d\d-\d\d \S{8,15} \S{1,8} \[s=")
 _BREAK = re.compile(rb"\0+|\r")
 _LONE_ZERO = re.compile(rb"(?<!\0)\0(?!\0)")
-_WITH_ZONE = [re.compile(each) for each in (rb'time="\d', rb'"ts":"\d', rb"\n\d{4}-\d\d-\d\dT")]
+_WITH_ZONE = (b'time="2', b'"ts":"2', b"\n20")
+"""How logrus, etcd and zap's console begin a time, which has a zone."""
 _OF_THE_RUNTIME = (b"panic: ", b"fatal error: ")
 
 
@@ -36,7 +37,7 @@ def find_records(chunks: Iterable[bytes]) -> Iterator[Record]:
     first = next(blocks, (1, b""))
     beginning = [line.rstrip() for line in first[1].lstrip().split(b"\n", BEGINNING)[:BEGINNING]]
     blocks = chain([first], blocks)
-    title = beginning[0].decode(errors="replace")
+    title = next((line for line in beginning if not line.startswith(b"sep=")), b"").decode(errors="replace")  # a line for Excel
     if any(_OPENS_JSON.fullmatch(line) for line in beginning):
         return _read_json(blocks)
     if any(_JOURNAL_START.match(line.decode(errors="replace")) for line in beginning[:2]):
@@ -70,7 +71,7 @@ def _read_lines(blocks: Blocks) -> Iterator[Record]:
         for begin in [*begins]:
             if block.startswith(_OF_THE_RUNTIME, begin):  # Go prints no time, so that of the line before counts.
                 begins.add(block.rfind(b"\n", 0, max(0, begin - len(b"\r\n\r\n"))) + 1)
-        begins.update(block.rfind(b"\n", 0, found.end()) + 1 for pattern in _WITH_ZONE if (found := pattern.search(block)))
+        begins.update(block.rfind(b"\n", 0, at + 1) + 1 for sign in _WITH_ZONE if (at := block.find(sign)) >= 0)
         counted = 0
         for begin in sorted(begins):
             number += line_ends(block[counted:begin])
@@ -83,7 +84,7 @@ def _read_line(number: int, line: bytes) -> Iterator[Record]:
     if b"\0" in line or b"\r" in line:  # After a loss of power, zeros stand for the lines that were not written.
         for piece in _BREAK.split(line):
             yield from _read_line(number, piece)
-    elif line.startswith((b"{", b"[")) and (b"[" in line or line.count(b"{") > 1) and _HAS_RECORDS.search(line):
+    elif line.startswith((b"{", b"[")) and (b"[" in line or line.rfind(b"{") > 0) and _HAS_RECORDS.search(line):
         document = Document()
         yield from document.take(number, line, has_keyword=True)
         yield from document.end()

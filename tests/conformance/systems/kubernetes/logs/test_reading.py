@@ -25,6 +25,7 @@ from tests.conformance.systems.kubernetes.logs.test_components import (
     wins,
     zap,
 )
+from tests.conformance.systems.kubernetes.logs.test_exports import SOUND
 
 BEGIN = datetime(2025, 12, 22, 18, 30, tzinfo=UTC)
 TWO_LEADERS = r"\S*cp-a.* believes that it holds Lease kube-system/kcm for at least 15.0 s after .*cp-b"
@@ -202,6 +203,14 @@ def test_a_recorded_event_in_json_is_no_watch(tmp_path):
     assert re.match(TWO_LEADERS, result.message)
 
 
+@pytest.mark.parametrize("collector", ["aws logs tail", "aws", "AKS"])
+def test_lines_among_audit_events_are_read(tmp_path, collector):
+    events = [(at(0), "audit", json.dumps(event)) for event in SOUND]
+    result = check(tmp_path, {"all": COLLECTORS[collector]([*events, *rows(handover(), klog)])})
+    assert re.match(TWO_LEADERS, result.message)
+    assert result.details["properties"]["cas_no_lost_update"] == "holds"
+
+
 def elect_in_json(second, term):
     messages = [("entering candidate state", {"node": {}, "term": term}), ("election won", {"term": term})]
     records = [{"@message": message, "@module": "nomad.raft", "@timestamp": iso(at(second)), **own} for message, own in messages]
@@ -218,6 +227,21 @@ def elect_in_json(second, term):
 )
 def test_hashicorp_raft_in_json_names_no_server(tmp_path, files, verdict):
     assert check(tmp_path, files).verdict is verdict
+
+
+def test_a_restart_of_hashicorp_raft_in_json_is_no_pause(tmp_path):
+    start = {
+        "@level": "info",
+        "@message": "initial configuration",
+        "@module": "nomad.raft",
+        "@timestamp": iso(at(20)),
+        "index": 1,
+    }
+    follows = {"@message": "entering follower state", "@module": "nomad.raft", "@timestamp": iso(at(20))}
+    result = check(
+        tmp_path, {"a": elect_in_json(1, 2) + f"{json.dumps(start)}\n{json.dumps(follows)}\n", "b": elect_in_json(9, 3)}
+    )
+    assert [what for what in sentences(result) if what.startswith("a ")] == ["a becomes leader of term 2", "a restarts"]
 
 
 def local_klog(time, line):
