@@ -211,6 +211,14 @@ def test_lines_among_audit_events_are_read(tmp_path, collector):
     assert result.details["properties"]["cas_no_lost_update"] == "holds"
 
 
+def test_the_folders_of_the_recipe_for_aks(tmp_path):
+    blob = "{}/resourceId=/SUBSCRIPTIONS/0/MANAGEDCLUSTERS/X/y=2025/m=12/d=22/h=18/m=00/PT1H.json"
+    logs = {"kube-audit": [(at(0), "api", json.dumps(event)) for event in SOUND], "kube-scheduler": rows(handover(), klog)}
+    result = check(tmp_path, {blob.format(name): COLLECTORS["AKS"](own) for name, own in logs.items()})
+    assert re.match(TWO_LEADERS, result.message)
+    assert (result.details["properties"]["cas_no_lost_update"], result.details["skipped_files"]) == ("holds", [])
+
+
 def elect_in_json(second, term):
     messages = [("entering candidate state", {"node": {}, "term": term}), ("election won", {"term": term})]
     records = [{"@message": message, "@module": "nomad.raft", "@timestamp": iso(at(second)), **own} for message, own in messages]
