@@ -147,7 +147,7 @@ SUBJECTS = (
             "replica_set": "conformance.systems.kubernetes.refinement.failover.replica_set:REPLICA_SET",
             "scheduling": "conformance.systems.kubernetes.refinement.failover.pods:SCHEDULING",
             "stateful_set": "conformance.systems.kubernetes.refinement.failover.stateful_set:STATEFUL_SET",
-            "surge": "conformance.systems.kubernetes.refinement.surge:OF_FAILOVER",
+            "surge": "conformance.systems.kubernetes.refinement.failover.surge:SURGE",
         },
     ),
     Subject("cluster", simulation="conformance.systems.kubernetes.simulation"),

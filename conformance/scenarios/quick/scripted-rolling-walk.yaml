@@ -2,5 +2,6 @@
 system: scripted
 options: {script: rolling-walk}
 expected: holds
+refines: [surge]
 distinct:
   - {size: {}, states: 527}

@@ -14,7 +14,7 @@ from kubeproof.conformance.explore.explored_graph import ExploredGraph, number_s
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.state_graph import StateGraph
 from kubeproof.conformance.explore.whole import WholeExploration
-from kubeproof.conformance.refinement.goals import VACUOUS, Outcome
+from kubeproof.conformance.refinement.goals import NEVER_CALM, VACUOUS, Outcome
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios import goals
@@ -207,6 +207,11 @@ def test_a_stateful_set_that_skips_its_update_does_not_converge_after_a_failover
 def test_a_stateful_set_that_ignores_the_events_of_pods_does_not_converge(monkeypatch):
     monkeypatch.setattr(import_module("kubeproof.impl.controllers.stateful_set"), "claimer_keys", lambda *_: no_keys)
     assert explore_cluster("deleted-ordinal", refines="stateful_set").property == CONVERGE
+
+
+def test_a_script_that_ends_before_its_pods_start_neither_misses_nor_confirms_the_end_of_a_rollout():
+    result = explore("scripted-recreating-walk", (), Limits(), How(refines=("surge",)))
+    assert (result.verdict, result.details["not_judged"]["surge.rollout_ends"]) == (Verdict.HOLDS, NEVER_CALM)
 
 
 def test_the_convergence_of_a_released_stateful_set_with_stale_claims_is_a_hazard():

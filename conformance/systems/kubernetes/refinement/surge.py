@@ -2,40 +2,44 @@
 
 Writes do not tell what a controller has cached. So each resize is explained as that of a controller which has observed all
 ReplicaSets, and the ReplicaSet controller may act on the largest size that it has not yet replaced by a later observedGeneration.
-A change of the Deployment has taken effect when all informers have caught up. The queue is then empty,
+A change of the Deployment has taken effect when all informers have caught up and no process has work. The queue is then empty,
 which the specification allows only if there is no work: so a lost wake-up is rejected.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from math import inf
 
-from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
+from kubeproof.conformance.refinement.maps import Progress
 from kubeproof.conformance.systems.kubernetes.objects.fields import (
     Object,
     at,
     controller,
     is_active,
-    is_healthy,
+    is_available,
     template_of,
     uid,
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import beyond, of_failover
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules.replicas import limits, reported, size
 from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
 from kubeproof.models import surge as spec
+from kubeproof.models.logic import forall
 
 NOT_CREATED = "(not created)"
 """Stands for the ReplicaSet of a template that has none yet."""
+HAVE_STARTED = forall(spec.Pod, lambda p: (spec.active(p) & (spec.owner(p) == spec.latest())) >> spec.available(p))
+"""The theorem assumes that pods of the latest template start. A script may end before they do."""
 
 
 class Surge(Abstraction):
     """The places of the limit, the ReplicaSet that has each, and the active pods."""
 
     specification, kinds = spec.surge, ("deployments", "replicasets", "pods")
+    progress = Progress(settled=HAVE_STARTED)
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -47,19 +51,21 @@ class Surge(Abstraction):
         self._is_changing = False
         self._holders: dict[int, str] = {}
         """The UID of the ReplicaSet that has each place, or ""."""
-        self._observed: set[tuple[str, int]] = set()
+        self.observed: set[tuple[str, int]] = set()
         self._owners: dict[str, str] = {}
         self._active: set[str] = set()
         self._available: set[str] = set()
         self._reported: set[str] = set()
         self._may_retry = False
+        self._now = inf
 
     def leaves_out(self) -> list[str]:
         if len({*map(uid, self.versions("deployments"))}) != 1:
             return ["scripts without exactly one Deployment"]
+        replica_sets = {*map(uid, self.versions("replicasets"))}
         for write in self.writes:
             is_resized = write.kind == "replicasets" and size(write.old) != size(write.new)
-            is_new_pod = write.kind == "pods" and write.creates and controller(write.value)
+            is_new_pod = write.kind == "pods" and write.creates and controller(write.value) in replica_sets
             if (is_resized or is_new_pod) and write.actor not in WORKLOADS:
                 return ["scripts in which users resize ReplicaSets or create their pods"]
         return []
@@ -78,7 +84,7 @@ class Surge(Abstraction):
             spec.allowed: self._holders,
             spec.changing: [()] if self._is_changing else [],
             spec.given: self._list_given(),
-            spec.observed: self._observed,
+            spec.observed: self.observed,
             spec.active: self._active,
             spec.available: self._available,
             spec.reported: self._reported,
@@ -86,6 +92,9 @@ class Surge(Abstraction):
         }
 
     def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
+        if isinstance(step, Step):
+            self._now = step.time
+            yield from self._explain_availability()
         event = step.name if isinstance(step, Step) else ""
         self._may_retry |= event == ERROR
         if event == CAUGHT_UP:
@@ -101,17 +110,22 @@ class Surge(Abstraction):
         return self._explain_replica_set(write) if write.kind == "replicasets" else self._explain_pod(write)
 
     def _catch_up(self) -> Iterator[Proposal]:
-        while len(self._holders) > self._limit:
-            del self._holders[place := self._place_of("")]
-            yield "lower_limit", {"x": place}
         if self._is_changing and not at(self._deployment, "spec", "paused"):
             self._is_changing = False
             yield "catch_up", {}
+        yield from self._lower_limit()
         # Recreate also waits for terminating pods, and a failed sync for its backoff.
         is_rolling = at(self._deployment, "spec", "strategy", "type") == "RollingUpdate"
         if is_rolling and not self._is_changing and not self._may_retry:
             yield "observe", {}
             yield "finish", {}
+
+    def _lower_limit(self) -> Iterator[Proposal]:
+        """A lower maxSurge reduces no ReplicaSet, so a place beyond the limit goes only when it is free."""
+        free = [place for place, holder in self._holders.items() if not holder]
+        for place in free[: max(0, len(self._holders) - self._limit)]:
+            del self._holders[place]
+            yield "lower_limit", {"x": place}
 
     def _explain_deployment(self, write: Write) -> Iterator[Proposal]:
         self._deployment = write.value
@@ -144,25 +158,48 @@ class Surge(Abstraction):
         yield from self._follow_template()
         for _ in range(size(write.old), size(write.new)):
             self._holders[place := self._place_of("")] = owner
-            yield "observe", {}
-            yield "grow", {"o": owner, "x": place}
+            yield from self.explain_resize("grow", {"o": owner, "x": place})
         for _ in range(size(write.new), size(write.old)):
             self._holders[place := self._place_of(owner)] = ""
-            yield "observe", {}
-            yield "shrink", {"o": owner, "x": place}
+            yield from self.explain_resize("shrink", {"o": owner, "x": place})
+        if not self._is_changing:
+            yield from self._lower_limit()
+        yield from self._explain_availability()
         pods = {pod for pod, its_owner in self._owners.items() if its_owner == owner}
         if reported(write.new) == len(pods & self._available):
             self._reported = (self._reported - pods) | (pods & self._available)
             yield "report", {"o": owner}
-        given = {place for holder, place in self._list_given() if holder == owner}
-        observed = {place for holder, place in self._observed if holder == owner}
+        yield from self.explain_observed_size(write)
+
+    def explain_resize(self, action: str, arguments: dict[str, object]) -> Iterator[Proposal]:
+        """Yield the actions by which the Deployment controller changes a size by one."""
+        yield "observe", {}
+        yield action, arguments
+
+    def explain_observed_size(self, write: Write) -> Iterator[Proposal]:
+        """Yield what the ReplicaSet controller may have observed after a write of a ReplicaSet."""
+        owner = uid(write.value)
         if at(write.value, "status", "observedGeneration") == write.value["metadata"].get("generation", 0):
+            return self.observe_size(owner, size(write.new))
+        return self.observe_size(owner, max(size(write.new), len(self.find_observed(owner))))
+
+    def observe_size(self, owner: str, count: int) -> Iterator[Proposal]:
+        """Bring the observed size of a ReplicaSet to a count, as far as that is on the way to its present size."""
+        given = {place for holder, place in self._list_given() if holder == owner}
+        observed = self.find_observed(owner)
+        if count == len(given):
             news = sorted(given ^ observed)
+        elif count > len(observed):
+            news = sorted(given - observed)[: count - len(observed)]
         else:
-            news = sorted(given - observed)[: max(0, len(given) - len(observed))]
+            news = sorted(observed - given)[: len(observed) - count]
         for place in news:
-            self._observed ^= {(owner, place)}
+            self.observed ^= {(owner, place)}
             yield "observe_size", {"o": owner, "x": place}
+
+    def find_observed(self, owner: str) -> set[int]:
+        """Return the places of a ReplicaSet in the cache of its controller."""
+        return {place for holder, place in self.observed if holder == owner}
 
     def _explain_pod(self, write: Write) -> Iterator[Proposal]:
         pod = uid(write.value)
@@ -178,9 +215,16 @@ class Surge(Abstraction):
                 self._available.remove(pod)
                 yield "fail", {"p": pod}
             yield "remove_pod", {"p": pod}
-        elif is_healthy(write.new) != (pod in self._available):
-            self._available ^= {pod}
-            yield "become_available" if pod in self._available else "fail", {"p": pod}
+        yield from self._explain_availability()
+
+    def _explain_availability(self) -> Iterator[Proposal]:
+        """A write of a pod changes whether it is available, and so do time and the minReadySeconds of its ReplicaSet."""
+        available = {
+            pod for pod in self._active if is_available(self.last[pod].new, self.last[self._owners[pod]].value, self._now)
+        }
+        for pod in sorted(available ^ self._available):
+            yield "become_available" if pod in available else "fail", {"p": pod}
+        self._available = available
 
     def _list_given(self) -> list[tuple[str, int]]:
         return [(holder, place) for place, holder in self._holders.items() if holder]
@@ -197,4 +241,3 @@ def _count_to(up: str, down: str, old: int, new: int) -> Iterator[Proposal]:
 
 
 OF_SCRIPTS = of_scripts(Surge)
-OF_FAILOVER = of_failover(Surge, lambda cluster: beyond(cluster, "deployment", SCALINGS))

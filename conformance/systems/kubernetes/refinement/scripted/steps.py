@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
+from itertools import zip_longest
 
 from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.explore.system import Step as Taken
@@ -11,7 +12,7 @@ from kubeproof.conformance.refinement.judge import Abstract
 from kubeproof.conformance.refinement.maps import First, Reading, RefinementMap
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import STUTTER, Abstraction, abstract, freeze, known
-from kubeproof.conformance.systems.kubernetes.scripted.execution import Fault, Step
+from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, ERROR, RETRIES_S, Fault, Step
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, Position
 
 
@@ -50,8 +51,18 @@ def _writes(executions: Executions) -> list[Write]:
     return [step.what for step in (*executions.setup.steps, *executions.steps(())) if isinstance(step.what, Write)]
 
 
-def _translate(abstraction: Abstraction, steps: Iterable[Step]) -> Iterator[Abstract]:
-    for step in steps:
+def _translate(abstraction: Abstraction, steps: Sequence[Step]) -> Iterator[Abstract]:
+    for step, following in zip_longest(steps, steps[1:]):
         writes = [step.what] if isinstance(step.what, Write) else []
         is_foreign = writes and not abstraction.select(writes)
-        yield abstract(STUTTER) if is_foreign else abstraction.localize(abstraction.take(writes, step))
+        if is_foreign or _precedes_work(step, following):
+            yield abstract(STUTTER)
+        else:
+            yield abstraction.localize(abstraction.take(writes, step))
+
+
+def _precedes_work(step: Step, following: Step | None) -> bool:
+    """Whether the informers catch up before the processes have worked, as after a move of a walk: a queue is not empty."""
+    if step.name != CAUGHT_UP or following is None or following.time >= step.time + RETRIES_S:
+        return False
+    return following.what.actor != "user" if isinstance(following.what, Write) else following.name == ERROR

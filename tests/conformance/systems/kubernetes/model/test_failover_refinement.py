@@ -13,6 +13,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.refine import map_for, refine
 from kubeproof.conformance.systems.kubernetes.model.failover import components, model
+from kubeproof.impl.client.controller import Failed
+from kubeproof.impl.client.requests import REPLICA_SETS, create
+from kubeproof.impl.controllers import deployment_revisions
 from kubeproof.impl.controllers.rollout import Rollout
 
 
@@ -56,6 +59,18 @@ def test_a_rollout_beyond_its_surge_is_rejected(monkeypatch: pytest.MonkeyPatch)
     assert reasons("surge", workload="deployment", replicas=2, delays=0) == {"grow.all_sizes_are_counted"}
 
 
+def test_a_controller_that_acts_before_its_cache_has_its_own_write_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
+    def create_another(_view: Any, rollout: Rollout, name: str) -> Any:
+        another = deployment_revisions._new_replica_set(rollout, 1)
+        another["metadata"]["name"] = f"{name}b"
+        yield create(REPLICA_SETS.path("default"), another)
+        raise Failed("the name is in use")
+
+    assert not reasons("surge", workload="deployment")
+    monkeypatch.setattr(deployment_revisions, "_existing", create_another)
+    assert "grow.own_write_is_observed" in reasons("surge", workload="deployment")
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("specifications", "settings"),
@@ -63,6 +78,8 @@ def test_a_rollout_beyond_its_surge_is_rejected(monkeypatch: pytest.MonkeyPatch)
         (("replica_set",), {"nodes": 3, "replicas": 2, "scalings": 1, "deletions": 1}),
         (("replica_set",), {"fault": "crash", "scalings": 2, "delays": 2}),
         (("replica_set", "scheduling"), {"fault": "node"}),
+        (("surge",), {"workload": "deployment", "fault": "node"}),
+        (("stateful_set",), {"workload": "statefulset", "fault": "crash", "deletions": 1}),
         (("job", "scheduling"), {"workload": "job", "fault": "crash", "replicas": 2, "fixes": "awaits_own_writes"}),
         (("kubelets", "scheduling"), {"workload": "statefulset-claims", "fault": "crash"}),
         (("kubelets", "scheduling"), {"workload": "cronjob"}),

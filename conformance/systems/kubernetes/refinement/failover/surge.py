@@ -1,0 +1,107 @@
+"""A Deployment on a control plane that fails, with the caches of both controllers, in the terms of models/surge.py.
+
+This model has no work queue for Deployments: a sync may start in any state, so the key counts as always queued. A cache is up to
+date unless the state has a delay for it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from kubeproof.conformance.refinement.maps import Progress
+from kubeproof.conformance.systems.kubernetes.model.failover.items import Item
+from kubeproof.conformance.systems.kubernetes.model.failover.state import CURRENT, State
+from kubeproof.conformance.systems.kubernetes.model.failover.users import SCALINGS
+from kubeproof.conformance.systems.kubernetes.model.failover.workloads import of
+from kubeproof.conformance.systems.kubernetes.objects.fields import controller, is_active
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.conformance.systems.kubernetes.refinement import surge
+from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Proposal, Tuples
+from kubeproof.conformance.systems.kubernetes.refinement.failover.steps import Moved, beyond, of_failover
+from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+from kubeproof.models import surge as spec
+
+KIND = "replicasets"
+
+
+class Surge(surge.Surge):
+    """The Deployment controller `awaits` a write while the sizes in its cache are not the stored ones."""
+
+    progress = Progress()
+
+    def __init__(self, writes: Sequence[Write]) -> None:
+        super().__init__(writes)
+        self._awaits = False
+        self._has_resized = False
+
+    def state(self) -> Tuples:
+        state = super().state()
+        cached: Tuples = {} if self._awaits else {spec.cached: state[spec.given]}
+        return {**state, **cached, spec.queued: [()], spec.awaits: [()] if self._awaits else []}
+
+    def resume(self, past: Iterable[Write], step: object) -> None:
+        assert isinstance(step, Moved)
+        super().resume(past, None)
+        self._awaits = _has_stale_sizes(step.before)
+        self._has_resized = False
+        for replica_set in of(step.before.items, KIND):
+            self._assume_observed(replica_set.uid, _find_observed_size(step.before, replica_set))
+
+    def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
+        yield from super().follow(writes, step)
+        if not isinstance(step, Moved):
+            return
+        if self._awaits and not _has_stale_sizes(step.after):
+            yield "observe", {}
+        self._awaits = _has_stale_sizes(step.after)
+        for replica_set in of(step.after.items, KIND):
+            count = _find_observed_size(step.after, replica_set)
+            yield from self.observe_size(replica_set.uid, count)
+            self._assume_observed(replica_set.uid, count)
+
+    def explain_resize(self, action: str, arguments: dict[str, object]) -> Iterator[Proposal]:
+        """A sync starts from its cache, and knows what it has written itself since."""
+        if self._has_resized:
+            yield "observe", {}
+        self._has_resized = True
+        self._awaits = True
+        yield action, arguments
+
+    def explain_observed_size(self, _write: Write) -> Iterator[Proposal]:
+        """The state after the step tells that."""
+        yield from ()
+
+    def _assume_observed(self, owner: str, count: int) -> None:
+        """Make a count the observed size, without an action. It prefers places that are observed or given to made-up ones."""
+        given = [place for holder, place in super().state()[spec.given] if holder == owner]
+        places = [*dict.fromkeys((*sorted(self.find_observed(owner)), *given, *range(-count, 0)))]
+        self.observed = {pair for pair in self.observed if pair[0] != owner} | {(owner, place) for place in places[:count]}
+
+
+def _has_stale_sizes(state: State) -> bool:
+    stored = of(state.items, KIND)
+    caches = [
+        each.items for each in state.delays if (each.holder, each.task.kind, each.collection) == (CURRENT, "deployments", KIND)
+    ]
+    return any(_get_sizes(cached) != _get_sizes(stored) for cached in caches)
+
+
+def _get_sizes(replica_sets: Iterable[Item]) -> dict[str, int]:
+    return {each.uid: size(each.value) for each in replica_sets if size(each.value)}
+
+
+def _find_observed_size(state: State, replica_set: Item) -> int:
+    """Return the size by which a ReplicaSet acts. While creations are in flight, that is at least the one that led to them."""
+    observed = size(replica_set.value)
+    for delay in state.delays:
+        if (delay.task.kind, delay.task.name) != (KIND, replica_set.name):
+            continue
+        if (delay.holder, delay.collection) == (CURRENT, KIND):
+            observed = sum(_get_sizes(delay.items).values())
+        elif delay.is_in_flight and (creations := sum(each.key == "pods/" for each in delay.items)):
+            pods = [pod for pod in of(state.items, "pods") if controller(pod.value) == replica_set.uid and is_active(pod.value)]
+            observed = max(observed, len(pods) + creations)
+    return observed
+
+
+SURGE = of_failover(Surge, lambda cluster: beyond(cluster, "deployment", SCALINGS))
