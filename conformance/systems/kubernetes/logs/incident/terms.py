@@ -23,7 +23,7 @@ Entries = Sequence[tuple[str, Entry]]
 
 def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
     """Add the lanes of a cluster's members, and one for the times without a leader."""
-    entries = cluster.entries()
+    entries = [(member, entry) for member, entry in cluster.entries() if entry.kind is not Kind.HINT]
     for member in sorted(cluster.members, key=cluster.name):
         _draw_member(cluster, member, timeline)
     elected: dict[tuple[int, str], Witness] = {}
