@@ -1,6 +1,6 @@
-# Pods wait for a claim, a volume, a label of their node, the end of another user of their claim, and a higher limit.
+# Pods wait for a claim, a volume, a label of their node, another user of their claim, a higher limit, and a detachment.
 system: scripted
 options: {script: unblocked-claims}
 expected: holds
 distinct:
-  - {size: {}, states: 96}
+  - {size: {}, states: 116}

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, REQUIRED, ZONE, Object
 from kubeproof.conformance.systems.kubernetes.rules.placement import pods_that_fit_are_bound
 from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     ACCOUNT,
     DRIVER,
+    HOLD,
     PRIORITY_CLASSES,
     claim,
     container,
@@ -18,10 +21,21 @@ from kubeproof.conformance.systems.kubernetes.scripted.objects import (
     uses,
     volume,
 )
-from kubeproof.conformance.systems.kubernetes.scripted.script import Converge, Fail, Script, Send, Wait, create, patch, send
+from kubeproof.conformance.systems.kubernetes.scripted.script import (
+    Converge,
+    Fail,
+    Script,
+    Send,
+    Wait,
+    create,
+    delete,
+    patch,
+    send,
+)
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.kubelets import JSON_PATCH
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import STORAGE, late_class
 from kubeproof.impl.client.requests import NODES, PODS, Resource
+from kubeproof.impl.cloud.volumes import ATTACHMENTS
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.volume_binder import volume_binder
 from kubeproof.impl.scheduler.configuration import DEFAULT
@@ -61,12 +75,13 @@ def unblocked_pods() -> Script:
 
 
 def unblocked_claims() -> Script:
-    """Pods wait for a claim, a volume, a label of their node, the end of another user of their claim, and a higher limit."""
+    """Pods wait for a claim, a volume, a label of their node, another user of their claim, a higher limit, and a detachment."""
 
     def limit(count: int) -> Object:
         return {"drivers": [{"name": DRIVER, "nodeID": "a", "allocatable": {"count": count}}]}
 
     csi_nodes = Resource(STORAGE, "csinodes")
+    attachment = {"attacher": DRIVER, "nodeName": "a", "source": {"persistentVolumeName": "surplus"}}
     local = {"required": select_nodes("disk", "local")}
     actions = [
         *(volume("early"), pod("claimless", volumes=uses("early")), claim("early")),
@@ -78,10 +93,30 @@ def unblocked_claims() -> Script:
         *(volume("single", mode="ReadWriteOncePod"), claim("single", mode="ReadWriteOncePod")),
         *(pod("holder", volumes=uses("single")), pod("rival", volumes=uses("single")), remove("holder")),
         *(create(csi_nodes, "a", spec=limit(5)), volume("surplus"), claim("surplus")),
-        *(pod("limited", volumes=uses("surplus")), patch(csi_nodes, "a", spec=limit(6)), Converge(15)),
+        *(pod("limited", volumes=uses("surplus")), patch(csi_nodes, "a", spec=limit(6))),
+        *(create(ATTACHMENTS, "left", spec=attachment), remove("limited"), volume("last"), claim("last")),
+        *(pod("last", volumes=uses("last")), delete(ATTACHMENTS, "left"), Converge(15)),
     ]
     setup = ACCOUNT, node("a", {ZONE: "one"}), late_class("late")
     return Script([pods_that_fit_are_bound], setup, actions, [volume_binder(OPTIONS)], scheduler=DEFAULT)
 
 
-SCRIPTS = unblocked_pods, unblocked_claims
+def unblocked_rivals() -> Script:
+    """Pods wait for capacity that others hold without being bound: nominated ones, and one that waits for its volume."""
+
+    def sized(name: str, cpu: str, **spec: Any) -> Send:
+        return pod(name, containers=[container(cpu=cpu)], **spec)
+
+    setup = [ACCOUNT, create(PRIORITY_CLASSES, "high", value=1), node("a", {"disk": "fast"}), sized("victim", "3", nodeName="a")]
+    setup += [late_class("late", DRIVER), claim("data", storageClassName="late")]
+    actions = [
+        *(sized("assumed", "1", metadata=HOLD, volumes=uses("data")), sized("first", "1"), delete(PODS, "assumed")),
+        *(remove("first"), sized("deleted", "4", priorityClassName="high"), sized("second", "1"), remove("deleted")),
+        *(remove("second"), sized("cleared", "4", priorityClassName="high", nodeSelector={"disk": "fast"})),
+        *(_label("a", {"disk": None}), sized("third", "1")),
+        *(patch(PODS, "cleared", status={"nominatedNodeName": None}), Converge(15)),
+    ]
+    return Script([pods_that_fit_are_bound], setup, actions, scheduler=DEFAULT, disturbed=["pods"])
+
+
+SCRIPTS = unblocked_pods, unblocked_claims, unblocked_rivals

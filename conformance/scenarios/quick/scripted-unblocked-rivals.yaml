@@ -1,0 +1,6 @@
+# Pods wait for capacity that others hold without being bound: nominated ones, and one that waits for its volume.
+system: scripted
+options: {script: unblocked-rivals, errors: true}
+expected: holds
+distinct:
+  - {size: {}, states: 68}
