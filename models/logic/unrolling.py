@@ -55,12 +55,13 @@ def _count_atoms(spec: Specification, sizes: Sizes) -> int:
 class Unrolling(Grounding):
     """A run that starts in any state in which the axioms hold. The solver chooses each action, and keeps what it has learned."""
 
-    def __init__(self, spec: Specification, sizes: Sizes) -> None:
+    def __init__(self, spec: Specification, sizes: Sizes, *, is_short: bool = False) -> None:
         super().__init__(spec, sizes, spec.examples)
         self.sizes = sizes
         self._steps: list[list[tuple[Action, Condition, Values]]] = []
         """For each step and each action: the condition that it is the one taken, and its arguments."""
-        self._solver = z3.Solver() if self._uses_reals else z3.SolverFor("QF_FD")
+        # The SAT solver is faster for a long run, and the SMT solver for many questions about one step.
+        self._solver = z3.Solver() if self._uses_reals else z3.SimpleSolver() if is_short else z3.SolverFor("QF_FD")
         self._switches: dict[int, tuple[Any, Condition]] = {}
         """By the id of a condition: its switch, and the condition itself, since Z3 reuses the ids of freed terms."""
         for axiom in spec.axioms.values():
@@ -108,13 +109,28 @@ class Unrolling(Grounding):
 
     def violates(self, target: Property) -> Condition:
         """Return the condition that the last state violates the property, or the last step if it is a property of steps."""
-        values = {each: self.choose(each, f"variable {place}") for place, each in enumerate(target.variables)}
+        values, is_first = self._choose_first(target.variables)
         if target.kind is not Kind.STEP:
-            return self.formula(~target.holds(), values, self.length)
+            return _and([is_first, self.formula(~target.holds(), values, self.length)])
         if not self._steps:
             return False
         actions = self.spec.actions.values()
-        return either(self.takes(action, ~target.across(action.updates), values, self.length - 1) for action in actions)
+        steps = [self.takes(action, ~target.across(action.updates), values, self.length - 1) for action in actions]
+        return _and([is_first, either(steps)])
+
+    def _choose_first(self, variables: Sequence[Variable]) -> tuple[Values, Condition]:
+        """Return unknown values, and the condition that the nth variable of a sort without order is among its first n elements.
+
+        Such elements can be renamed, so no run is lost, and the solver need not refute each renaming of it.
+        """
+        values = {each: self.choose(each, f"variable {place}") for place, each in enumerate(variables)}
+        conditions = []
+        for place, each in enumerate(variables):
+            if not each.sort.ordered:
+                earlier = sum(other.sort is each.sort for other in variables[:place])
+                values[each] = values[each][: earlier + 1]
+                conditions.append(either(condition for _, condition in values[each]))
+        return values, _and(conditions)
 
     def find(self, conditions: Sequence[Condition], budget_s: float) -> Run | None:
         """Return a run that satisfies the conditions, replayed by the evaluator; None if there is none. Raises TimeoutError."""
