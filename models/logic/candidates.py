@@ -1,18 +1,22 @@
 """The small clauses from which a strengthening is chosen. They are never listed: a clause is computed when it is needed.
 
-A state gives a row of truth values of all atoms for each value of the variables. A clause holds in the state if it agrees with
-each row in some atom. So a clause that excludes one row and admits others is a hitting set of the differences from that row.
+A state gives a row of truth values of all atoms for each value of the variables. A clause that is false in one row and true in
+the admitted ones is a set of atoms in which no admitted row agrees with that row. Sets of rows are the bits of an integer.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import combinations, product
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import combinations, compress, pairwise, product
 from math import prod
-from typing import TypeVar
+from operator import itemgetter
+from typing import Any, NamedTuple, TypeVar
 
+from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.evaluator import solutions
 from kubeproof.models.logic.formulas import (
+    And,
     Arithmetic,
     Count,
     Element,
@@ -28,95 +32,224 @@ from kubeproof.models.logic.formulas import (
     Real,
     Relation,
     Sort,
+    Symbol,
     Variable,
     conjunction,
     disjunction,
     name_of,
 )
-from kubeproof.models.logic.rewriting import free_variables, substitute, walk
+from kubeproof.models.logic.rewriting import for_some, free_variables, substitute, walk
 from kubeproof.models.logic.specification import Kind, Property, Specification
-from kubeproof.models.logic.structures import Structure
+from kubeproof.models.logic.structures import Structure, Tuples
 from kubeproof.models.logic.text import text
 
 E = TypeVar("E", bound=Expression)
+Widths = Mapping[Sort, int]
+"""The number of variables of each sort."""
+Row = str
+"""For each atom, 1 if it is true and else 0."""
+
+ROWS_MAX = 7000
+"""The most rows that a list of widths may give a state with three elements of each sort."""
+
+
+def list_widths(spec: Specification, extra: int) -> list[Widths]:
+    """Return the variables that one fact about the state needs, with `extra` more of as many sorts at once as is affordable.
+
+    A sort that only rigid symbols have, such as that of quorums, is two variables behind: guards say what matters about it.
+    """
+    facts = [_list_sorts(symbol) for symbol in spec.symbols if not symbol.rigid]
+    least = {sort: max((fact.count(sort) for fact in facts), default=0) for sort in spec.sorts if sort is not Real}
+    most = {sort: width + extra if width else max(0, extra - 1) for sort, width in least.items()}
+    growing = [sort for sort in least if least[sort] < most[sort]]
+    for count in range(len(growing), 0, -1):
+        choices = [least | {sort: most[sort] for sort in chosen} for chosen in combinations(growing, count)]
+        if sum(map(_count_rows, choices)) <= ROWS_MAX:
+            return [*choices]
+    if extra and growing:
+        return []
+    return [least if _count_rows(least) <= ROWS_MAX else {sort: min(width, 1) for sort, width in least.items()}]
+
+
+def _count_rows(widths: Widths) -> int:
+    return prod(3**width for width in widths.values())
+
+
+def _list_sorts(symbol: Symbol) -> tuple[Sort, ...]:
+    return (*symbol.sorts, symbol.result) if isinstance(symbol, Function) else symbol.sorts
 
 
 class Candidates:
-    """The clauses of at most `literals_max` literals and `width` variables of each sort that hold in all admitted states."""
+    """The clauses of at most `literals_max` literals, with the variables of one of the widths, that hold in admitted states."""
 
-    def __init__(self, spec: Specification, width: int, literals_max: int, check_limits: Callable[[], None]) -> None:
-        self._variables = _make_variables(spec, width)
-        self._atoms = _list_atoms(spec, self._variables)
+    def __init__(
+        self, spec: Specification, widths: Sequence[Widths], literals_max: int, check_limits: Callable[[], None]
+    ) -> None:
+        self._tables = [_Table(spec, _make_variables(spec, each)) for each in widths]
         self._literals_max = literals_max
         self._check_limits = check_limits
-        self._admitted: set[int] = set()
 
     def admit(self, state: Structure) -> None:
         """Drop the clauses that are false in the state."""
-        self._admitted |= self._compute_rows(state)
+        self._check_limits()
+        for table in self._tables:
+            table.admit(state)
 
     def exclude(self, state: Structure) -> Property | None:
         """Return a shortest clause that is false in the state, as an invariant without a name. None if all are true."""
-        rows = sorted(self._compute_rows(state) - self._admitted)
-        differences = {row: sorted((row ^ other for other in self._admitted), key=int.bit_count) for row in rows}
+        rows = [(table, row, table.compare(row)) for table in self._tables for row in table.list_new_rows(state)]
         for count in range(1, self._literals_max + 1):
-            found = [(atoms, row) for row in rows if (atoms := self._hit(differences[row], count)) is not None]
+            found = [
+                (sorted(atoms, reverse=True), table, row)
+                for table, row, agreeing in rows
+                if (atoms := self._separate(table.admitted, agreeing, count)) is not None
+            ]
             if found:
-                return self._make_clause(*min(found))
+                atoms, table, row = min(found, key=itemgetter(0))
+                return table.make_clause(atoms, row)
         return None
 
-    def _hit(self, differences: Sequence[int], count: int) -> int | None:
-        """Return at most `count` atoms among which each difference has one. All are sets of bits; early atoms are preferred."""
-        if not differences:
-            return 0
-        choices = differences[0]
+    def _separate(self, rows: int, agreeing: Mapping[int, int], count: int) -> list[int] | None:
+        """Return at most `count` atoms such that none of the rows agrees in all. Early atoms are preferred."""
         if count == 1:
-            for difference in differences:
-                choices &= difference
-                if not choices:
-                    return None
-            return choices & -choices
+            return next(([atom] for atom, agree in agreeing.items() if not rows & agree), None)
         self._check_limits()
-        while choices:
-            atom = choices & -choices
-            choices ^= atom
-            others = self._hit([difference for difference in differences if not difference & atom], count - 1)
-            if others is not None:
-                return atom | others
+        others = dict(agreeing)
+        for atom in _list_differences(rows, agreeing):
+            if (atoms := self._separate(rows & others.pop(atom), others, count - 1)) is not None:
+                return [atom, *atoms]
         return None
 
-    def _compute_rows(self, state: Structure) -> set[int]:
-        places = list(product(*(state.universes[variable.sort] for variable in self._variables)))
-        rows = dict.fromkeys(places, 0)
-        for number, atom in enumerate(self._atoms):
-            for place in solutions(atom, self._variables, state, {}):
-                rows[place] |= 1 << number
-        return set(rows.values())
 
-    def _make_clause(self, atoms: int, row: int) -> Property:
-        """Write the clause that is false in the row as an implication."""
-        chosen = [(atom, row >> number & 1) for number, atom in enumerate(self._atoms) if atoms >> number & 1]
-        premises = [atom for atom, is_true in chosen if is_true]
-        conclusions = [atom for atom, is_true in chosen if not is_true]
+def _list_differences(rows: int, agreeing: Mapping[int, int]) -> Iterator[int]:
+    """Yield the atoms in which one of the rows disagrees. They are few, and a clause needs one of them."""
+    for atom, agree in agreeing.items():
+        if closer := rows & agree:
+            rows = closer
+        else:
+            yield atom
+
+
+class _Atom(NamedTuple):
+    """A formula, and the pattern from which it results with these arguments. Atoms share patterns, which are evaluated once."""
+
+    formula: Formula
+    pattern: Formula
+    parameters: tuple[Variable, ...]
+    arguments: tuple[Variable, ...]
+
+
+class _Table:
+    """The rows of the admitted states, for some variables."""
+
+    def __init__(self, spec: Specification, variables: Sequence[Variable]) -> None:
+        self._variables = variables
+        formulas = _list_atoms(spec, variables)
+        self._first_cause = len(formulas)
+        causes = [cause for action in spec.actions.values() for cause in _list_causes(action)]
+        self._atoms = _share_patterns([*formulas, *_rename({text(each): each for each in causes}.values(), variables)])
+        self._rows: set[Row] = set()
+        self._columns = [0] * len(self._atoms)
+        self._layouts: dict[tuple[Any, ...], _Layout] = {}
+
+    @property
+    def admitted(self) -> int:
+        """The set of all rows."""
+        return (1 << len(self._rows)) - 1
+
+    def admit(self, state: Structure) -> None:
+        """Add the rows of the state."""
+        rows = sorted(set(self._compute_rows(state)) - self._rows)
+        self._rows.update(rows)
+        for atom, column in enumerate(_transpose(rows)):
+            self._columns[atom] = self._columns[atom] << len(rows) | int(column, 2)
+
+    def list_new_rows(self, state: Structure) -> list[Row]:
+        """Return the rows of the state that are not admitted, but for those that only exchange variables."""
+        return sorted(set(compress(self._compute_rows(state), self._lay_out(state).is_sorted)) - self._rows)
+
+    def compare(self, row: Row) -> dict[int, int]:
+        """Return the admitted rows that agree with the row in each atom. Of atoms with the same rows, the first is enough."""
+        admitted = self.admitted
+        first: dict[int, int] = {}
+        for atom, column in enumerate(self._columns):
+            if row[atom] == "0":
+                first.setdefault(admitted ^ column, atom)
+            elif atom < self._first_cause:  # a cause is no premise: more variables say the same
+                first.setdefault(column, atom)
+        return {atom: rows for rows, atom in first.items() if rows != admitted}
+
+    def make_clause(self, atoms: Iterable[int], row: Row) -> Property:
+        """Write the clause of these atoms that is false in the row, as an implication."""
+        premises = [self._atoms[atom].formula for atom in sorted(atoms) if row[atom] == "1"]
+        conclusions = [self._atoms[atom].formula for atom in sorted(atoms) if row[atom] == "0"]
         if not conclusions and premises:
             conclusions = [Not(premises.pop())]
         body = conjunction(*premises) >> disjunction(*conclusions) if premises else disjunction(*conclusions)
         used = free_variables(body)
         return Property("", Kind.INVARIANT, "", tuple(variable for variable in self._variables if variable in used), body)
 
+    def _compute_rows(self, state: Structure) -> Iterator[Row]:
+        layout = self._lay_out(state)
+        patterns = {atom.pattern: atom.parameters for atom in self._atoms}
+        true = {pattern: solutions(pattern, parameters, state, {}) for pattern, parameters in patterns.items()}
+        return _transpose([layout.write_column(atom.arguments, true[atom.pattern]) for atom in self._atoms])
 
-def count_rows(spec: Specification, width: int) -> int:
-    """Return the number of rows of a state with three elements of each sort."""
-    return prod(3 for _ in _make_variables(spec, width))
+    def _lay_out(self, state: Structure) -> _Layout:
+        universes = tuple(tuple(state.universes[variable.sort]) for variable in self._variables)
+        if universes not in self._layouts:
+            self._layouts[universes] = _Layout(self._variables, universes)
+        return self._layouts[universes]
 
 
-def _make_variables(spec: Specification, width: int) -> tuple[Variable, ...]:
+class _Layout:
+    """The values of the variables in each row of a state of one size."""
+
+    def __init__(self, variables: Sequence[Variable], universes: Sequence[Sequence[Any]]) -> None:
+        places = [dict(zip(variables, elements, strict=True)) for elements in product(*universes)]
+        neighbors = [(one, other) for one, other in pairwise(variables) if one.sort is other.sort]
+        self.is_sorted = [all(place[one] <= place[other] for one, other in neighbors) for place in places]
+        self._count = len(places)
+        self._rows: dict[tuple[Variable, Any], int] = defaultdict(int)
+        for number, place in enumerate(reversed(places)):
+            for variable_and_element in place.items():
+                self._rows[variable_and_element] |= 1 << number
+
+    def write_column(self, variables: Sequence[Variable], true: Tuples) -> str:
+        """Return for each row 1 if the values of these variables are among the true ones, and else 0."""
+        column = 0
+        every = (1 << self._count) - 1
+        for elements in true:
+            rows = every
+            for variable_and_element in zip(variables, elements, strict=True):
+                rows &= self._rows[variable_and_element]
+            column |= rows
+        return f"{column:0{self._count}b}"
+
+
+def _transpose(lines: Sequence[str]) -> Iterator[str]:
+    joined = "".join(lines)
+    width = len(lines[0]) if lines else 0
+    return (joined[start::width] for start in range(width))
+
+
+def _share_patterns(formulas: Iterable[Formula]) -> list[_Atom]:
+    patterns: dict[tuple[Any, ...], tuple[Formula, tuple[Variable, ...]]] = {}
+    atoms = []
+    for formula in formulas:
+        free = free_variables(formula)
+        arguments = tuple(dict.fromkeys(part for part in walk(formula) if isinstance(part, Variable) and part in free))
+        numbered = {each: Variable(f"#{number}", each.sort) for number, each in enumerate(arguments)}
+        key = text(substitute(formula, numbered)), *(each.sort for each in arguments)
+        atoms.append(_Atom(formula, *patterns.setdefault(key, (formula, arguments)), arguments))
+    return atoms
+
+
+def _make_variables(spec: Specification, widths: Widths) -> tuple[Variable, ...]:
     """Name the variables after their sort, and unlike any symbol."""
     taken = {symbol.name for symbol in spec.symbols}
     variables = []
-    for sort in spec.sorts:
-        if sort is Real:
-            continue
+    for sort, width in widths.items():
         stem = name_of(sort)[0]
         while any(f"{stem}{number}" in taken for number in range(1, width + 1)):
             stem += name_of(sort)[len(stem) : len(stem) + 1] or "_"
@@ -143,6 +276,21 @@ def _list_atoms(spec: Specification, variables: Sequence[Variable]) -> list[Form
     atoms += _rename((part for part in parts if isinstance(part, Holds | Equal | LessOrEqual)), variables)
     atoms += _rename((part for part in parts if isinstance(part, Quantified)), variables)
     return list({text(atom): atom for atom in atoms}.values())
+
+
+def _list_causes(action: Action) -> Iterator[Formula]:
+    """Yield what must have held for each update: the guards, for some values of the parameters that the update does not record.
+
+    If `become_leader(n, q)` records only n, then the cause of a leader is that some quorum has voted for it.
+    """
+    guards = [part for guard in action.guards.values() for part in (guard.parts if isinstance(guard, And) else [guard])]
+    for update in action.updates.values():
+        forgotten = frozenset(action.parameters) - free_variables(update.body)
+        relevant = [guard for guard in guards if free_variables(guard) & forgotten]
+        for cause in (*relevant, conjunction(*relevant)):
+            hidden = tuple(each for each in action.parameters if each in forgotten & free_variables(cause))
+            if hidden and all(each.sort is not Real for each in hidden):
+                yield for_some(hidden, cause)
 
 
 def _list_formulas(spec: Specification) -> Iterator[Expression]:

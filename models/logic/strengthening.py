@@ -12,22 +12,21 @@ from dataclasses import replace
 from itertools import count
 from random import Random
 
-from kubeproof.models.logic.candidates import Candidates, count_rows
-from kubeproof.models.logic.evaluator import evaluate
-from kubeproof.models.logic.formulas import FALSE
+from kubeproof.models.logic.candidates import Candidates, list_widths
+from kubeproof.models.logic.evaluator import after, evaluate, solutions
+from kubeproof.models.logic.formulas import FALSE, name_of
 from kubeproof.models.logic.grounded import Condition, either
-from kubeproof.models.logic.reachable import find_violation, list_finite_guards, list_steps
+from kubeproof.models.logic.reachable import find_violation, list_finite_guards
 from kubeproof.models.logic.satisfiable import Run
 from kubeproof.models.logic.specification import Kind, Property, Specification
 from kubeproof.models.logic.structures import Structure
 from kubeproof.models.logic.unrolling import Sizes, Unrolling, list_sizes
 
-SHAPES = ((1, 3), (2, 3), (2, 4), (3, 4), (2, 6))
-"""The candidates that are tried in turn: the variables of each sort, and the literals of a clause."""
-ROWS_MAX = 1000
+SHAPES = ((0, 3), (1, 3), (1, 4), (2, 4), (1, 6))
+"""The candidates that are tried in turn: the extra variables of a sort, and the literals of a clause."""
 ELEMENTS_MAX = 4
 QUERY_S = 5.0
-WALK_STEPS = 10
+WALK_STEPS = 30
 _NOTHING = Property("nothing", Kind.INVARIANT, "Every state violates this.", (), FALSE)
 
 
@@ -36,15 +35,21 @@ def strengthen(spec: Specification, check_limits: Callable[[], None]) -> Iterato
 
     Later ones come from more candidates. Raises TimeoutError.
     """
-    small = [sizes for sizes in list_sizes(spec) if max(sizes.values(), default=0) <= ELEMENTS_MAX or sizes in spec.universes]
+    small = [sizes for sizes in list_sizes(spec) if _is_small(spec, sizes) or sizes in spec.universes]
     instances = [_Instance(spec, sizes) for sizes in small or list_sizes(spec)]
-    for width, literals_max in SHAPES:
-        if width > 1 and count_rows(spec, width) > ROWS_MAX:
+    for extra, literals_max in SHAPES:
+        if not (widths := list_widths(spec, extra)):
             continue
-        houdini = _Houdini(spec, instances, Candidates(spec, width, literals_max, check_limits), check_limits)
+        houdini = _Houdini(spec, instances, Candidates(spec, widths, literals_max, check_limits), check_limits)
         kept, clauses = houdini.run()
         if kept:
             yield _extend(spec, kept, clauses)
+
+
+def _is_small(spec: Specification, sizes: Sizes) -> bool:
+    """Long orders count as small with two elements of other sorts. They refute the clauses that an order is short."""
+    plain = [sizes[name_of(sort)] for sort in spec.sorts if not sort.ordered]
+    return max(sizes.values(), default=0) <= ELEMENTS_MAX or max(plain, default=0) <= 2
 
 
 def _extend(spec: Specification, kept: Sequence[Property], clauses: Sequence[Property]) -> Specification:
@@ -58,33 +63,48 @@ class _Instance:
     """The states and the steps of one size."""
 
     def __init__(self, spec: Specification, sizes: Sizes) -> None:
-        self._states = Unrolling(spec, sizes)
-        self._steps = Unrolling(spec, sizes)
-        self._steps.add_step()
-        self._initially = [self._states.formula(formula) for formula in spec.initially.values()]
-        self._written: dict[tuple[Unrolling, int, bool], tuple[Property, Condition]] = {}
+        starts, states, steps = (Unrolling(spec, sizes, is_short=True) for _ in range(3))
+        for formula in spec.initially.values():
+            starts.assume(starts.formula(formula))
+        steps.add_step()
+        self._starts, self._states, self._steps = _Runs(starts), _Runs(states), _Runs(steps)
 
     def find_start(self, properties: Sequence[Property]) -> Run | None:
         """Return an initial state that violates a property."""
-        return self._find(self._states, self._initially, properties)
+        return self._starts.find([], properties)
 
     def find_step(self, properties: Sequence[Property]) -> Run | None:
         """Return a state in which the invariants hold and a corollary does not, or a step from it that violates a property."""
         invariants = [each for each in properties if each.kind is Kind.INVARIANT]
         corollaries = [each for each in properties if each.kind is Kind.COROLLARY]
-        for runs, targets in ((self._states, corollaries), (self._steps, properties)):
-            assumed = [self._write(runs, each, is_assumed=True) for each in invariants]
-            if targets and (run := self._find(runs, assumed, targets)):
-                return run
-        return None
+        return self._states.find(invariants, corollaries) or self._steps.find(invariants, properties)
 
-    def _find(self, runs: Unrolling, assumed: Sequence[Condition], targets: Sequence[Property]) -> Run | None:
-        return runs.find([*assumed, either(self._write(runs, each, is_assumed=False) for each in targets)], QUERY_S)
 
-    def _write(self, runs: Unrolling, each: Property, *, is_assumed: bool) -> Condition:
-        key = runs, id(each), is_assumed
+class _Runs:
+    """Runs of one length, with what is known about them. Properties are known by their id, and kept so that it stays theirs."""
+
+    def __init__(self, unrolling: Unrolling) -> None:
+        self._unrolling = unrolling
+        self._written: dict[tuple[int, bool], tuple[Property, Condition]] = {}
+        self._proofs: dict[int, set[int]] = {}
+        """For each property: invariants that suffice to rule out its violation."""
+
+    def find(self, invariants: Sequence[Property], targets: Sequence[Property]) -> Run | None:
+        """Return a run that starts where the invariants hold, and ends in a violation of a target."""
+        given = {id(each) for each in invariants}
+        assumed = [self._write(each, is_assumed=True) for each in invariants]
+        targets = [each for each in targets if id(each) not in self._proofs or not self._proofs[id(each)] <= given]
+        if not targets:
+            return None
+        run = self._unrolling.find([*assumed, either(self._write(each, is_assumed=False) for each in targets)], QUERY_S)
+        if run is None:
+            self._proofs |= {id(each): given for each in targets}
+        return run
+
+    def _write(self, each: Property, *, is_assumed: bool) -> Condition:
+        key = id(each), is_assumed
         if key not in self._written:
-            self._written[key] = each, runs.formula(each.formula()) if is_assumed else runs.violates(each)
+            self._written[key] = each, self._unrolling.formula(each.formula()) if is_assumed else self._unrolling.violates(each)
         return self._written[key][1]
 
 
@@ -110,6 +130,8 @@ class _Houdini:
                 self._admit(start)
         while self._kept and self._refine():
             pass
+        if not self._kept:
+            return [], []
         for clause in reversed(self._clauses):
             others = [each for each in self._clauses if each is not clause]
             if not self._find_step(others):
@@ -146,8 +168,14 @@ class _Houdini:
         """Yield the state and those of a random run from it, which is cheaper than a call of the solver for each."""
         yield state
         for _ in range(WALK_STEPS):
-            steps = [*list_steps(self._guards, state)]
-            if not steps:
+            if (successor := self._take_step(state)) is None:
                 return
-            state = self._random.choice(steps).state
+            state = successor
             yield state
+
+    def _take_step(self, state: Structure) -> Structure | None:
+        """Choose the action before its arguments, so that one with many arguments does not crowd out the others."""
+        for action in self._random.sample([*self._guards], len(self._guards)):
+            if choices := sorted(solutions(self._guards[action], action.parameters, state, {})):
+                return after(action, state, dict(zip(action.parameters, self._random.choice(choices), strict=True)))
+        return None

@@ -260,3 +260,40 @@ def test_the_theorem_of_the_reference_page_holds(prove):
     )
     queue = HEAD + actions.replace("b(n) >> a(n)", "iff(a(n), b(n))") + "queue, Job, waits = s, Node, a\n"
     assert prove(queue + theorem)["done"].verdict == "holds"
+
+
+VOTES = """from kubeproof.spec import Element, Specification, exists, forall
+class Node(Element): "A process."
+class Quorum(Element): "A majority."
+class Term(Element, ordered=True): "A number."
+s = Specification("s", "A test.", (Node, Quorum, Term))
+member = s.relation("member", Node, Quorum, rigid=True)
+vote, leader = s.relation("vote", Node, Node, Term), s.relation("leader", Node, Term)
+s.axiom("intersect", forall(Quorum, lambda p, q: exists(Node, lambda n: member(n, p) & member(n, q))), "Majorities do.")
+s.init("none", forall(Node, Node, Term, lambda n, m, t: ~vote(n, m, t) & ~leader(n, t)))
+@s.action
+def cast(do, n: Node, m: Node, t: Term):
+    do.require(forall(Node, lambda k: ~vote(n, k, t)), "once")
+    do.add(vote, n, m, t)
+@s.action
+def become_leader(do, n: Node, q: Quorum, t: Term):
+    do.require(forall(Node, lambda m: member(m, q) >> vote(m, n, t)), "elected")
+    do.add(leader, n, t)
+@s.invariant
+def alone(n: Node, m: Node, t: Term):
+    return (leader(n, t) & leader(m, t)) >> (n == m)
+"""
+
+
+def test_an_election_by_quorums_is_strengthened(prove):
+    source = prove(VOTES)["alone"].details["strengthening"]
+    assert source.count("@s.invariant") == 2
+    assert ">> exists(Quorum, lambda q: forall(Node, " in source
+    pasted = prove(VOTES + source)
+    assert verdicts(pasted) == {"holds"}
+    assert "strengthening" not in pasted["alone"].details
+
+
+def test_a_second_vote_elects_a_second_leader(prove):
+    result = prove(VOTES.replace("forall(Node, lambda k: ~vote(n, k, t))", "~vote(n, m, t)"))["alone"]
+    assert (result.verdict, result.details["steps"]) == ("violated", 4)
