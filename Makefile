@@ -62,9 +62,9 @@ SHORT_PARTS := $(filter-out $(LONG_PARTS),$(PARTS))
 test: setup  ## run the tests that need nothing but this checkout (minutes)
 	@$(FOUR_AT_A_TIME) $(SHORT_PARTS)
 
-test-long: setup  ## run the other tests, with all checks, the newest Python, and the main job
+test-long: setup  ## run the other tests, with all checks, the newest Python, the main job, and ray
 	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
-	@$(FOUR_AT_A_TIME) check $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) verify $(LONG_PARTS)
+	@$(FOUR_AT_A_TIME) check $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) verify test-ray $(LONG_PARTS)
 
 ci: test  ## run all that continuous integration does
 	@$(MAKE) --no-print-directory test-long
