@@ -23,7 +23,7 @@ AnyMapping = RefinementMap | StateMapping
 PLAIN_STATES_MAX = 1_000
 """Up to this size, plain Python builds a graph as fast as the compiled search."""
 STATES_MAX = 2_000_000
-"""The graph of so many states takes about 2 GB."""
+"""The graph of so many states takes more than a gigabyte."""
 TOO_LARGE = f"fair runs are searched among at most {STATES_MAX:,} states"
 
 
