@@ -3,4 +3,4 @@ system: scripted
 options: {script: unblocked-rivals, errors: true}
 expected: holds
 distinct:
-  - {size: {}, states: 68}
+  - {size: {}, states: 66}

@@ -206,7 +206,7 @@ class Resync:
             return
         state = scheduler.export(now)
         backing_off = [queued.pod for queued in state.queue.failed if -queued.since <= configuration.max_backoff_s + SLACK_S]
-        pending = [pod for pod in state.pods if not pod.node_name and pod not in backing_off]
+        pending = [pod for pod in state.pods if not (pod.node_name or pod.is_terminating or pod in backing_off)]
         others = tuple([pod for pod in state.pods if pod not in pending])
         copy = Scheduler.restore(state._replace(pods=others, queue=QueueState()), now, configuration)
         for pod in pending:

@@ -31,6 +31,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import (
     delete,
     patch,
     send,
+    together,
 )
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.kubelets import JSON_PATCH
 from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import STORAGE, late_class
@@ -113,8 +114,10 @@ def unblocked_rivals() -> Script:
         *(sized("assumed", "1", metadata=HOLD, volumes=uses("data")), sized("first", "1"), delete(PODS, "assumed")),
         *(remove("first"), sized("deleted", "4", priorityClassName="high"), sized("second", "1"), remove("deleted")),
         *(remove("second"), sized("cleared", "4", priorityClassName="high", nodeSelector={"disk": "fast"})),
-        *(_label("a", {"disk": None}), sized("third", "1")),
-        *(patch(PODS, "cleared", status={"nominatedNodeName": None}), Converge(15)),
+        sized("third", "1"),
+        # Both come at once: as released, a pod keeps its nomination for a node that no longer suits it until it is retried.
+        together(_label("a", {"disk": None}), patch(PODS, "cleared", status={"nominatedNodeName": None})),
+        Converge(15),
     ]
     return Script([pods_that_fit_are_bound], setup, actions, scheduler=DEFAULT, disturbed=["pods"])
 

@@ -63,6 +63,17 @@ def test_a_pod_that_the_scheduler_does_not_retry_is_found(monkeypatch):
     assert "kube-scheduler sends POST /api/v1/namespaces/default/pods/" in find(SCRIPTS["resources"]())
 
 
+def test_the_nomination_of_a_terminating_pod_hides_no_lost_retry(monkeypatch):
+    retry_after = SchedulingQueue.retry_after
+
+    def unless_a_pod_goes(queue, change, *arguments):
+        if change.new:
+            retry_after(queue, change, *arguments)
+
+    monkeypatch.setattr(SchedulingQueue, "retry_after", unless_a_pod_goes)
+    assert find(SCRIPTS["unblocked-rivals"]()).endswith("/pods/first/binding")
+
+
 @pytest.mark.parametrize("name", ["failing-job", "balancers", "kubelet", "resources"])
 def test_a_resync_that_holds_leaves_the_execution_as_it_is(name):
     script = SCRIPTS[name]()
