@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -100,10 +101,11 @@ class Job(NamedTuple):
 
     def result(self, limits: Limits) -> Result:
         """Judge the subject. An exception inside the engine is our bug, not the subject's, so its verdict is `unknown`."""
+        begun = time.perf_counter()
         try:
             return self.judge(self.subject, limits)
         except InvalidInput as error:
-            return Result(self.subject, self.kind, Verdict.INVALID, message=str(error))
+            return Result(self.subject, self.kind, Verdict.INVALID, message=str(error), seconds=time.perf_counter() - begun)
         except Exception as error:
             return Result(self.subject, self.kind, Verdict.UNKNOWN, message=f"{_OUR_BUG}{_summary(error)}")
 
