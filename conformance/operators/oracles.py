@@ -231,6 +231,8 @@ def _effect(difference: Difference) -> str:
     name, path, expected, got, original = difference
     if original:
         return f"{shown(path)} of {name} disagrees with {original}"
+    if path == ROLLOUT and got is None:
+        return f"{name} is not rolled out or restarted in step {expected}"
     if path:
         values = [" ".join(value_of(difference, each).split()) for each in (got, expected)]
         is_short = max(map(len, values)) <= VALUE_LENGTH_MAX

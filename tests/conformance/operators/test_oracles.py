@@ -191,7 +191,7 @@ def test_a_missing_restart_of_a_pod_is_counted(is_missed: bool) -> None:
             it.delete(pod)
             it.put("Pod", "a-", actor="controller")
 
-    assert two_steps(story) == ["after step 2, the step of the last rollout of pod a-* is absent, not 2"] * is_missed
+    assert two_steps(story) == ["after step 2, pod a-* is not rolled out or restarted in step 2"] * is_missed
 
 
 @pytest.mark.parametrize(("rotates", "rotates_in_test"), [(True, False), (True, True), (False, False)])
