@@ -7,7 +7,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.operators.harness.record import USER, Key, Record
+from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Key, Record
 from kubeproof.conformance.operators.harness.server import only_updates_times
 from kubeproof.conformance.operators.observation import Observer, subject_of
 from kubeproof.conformance.operators.oracles import Finding
@@ -29,6 +29,8 @@ CONNECTION_FAILURE = re.compile(
 )
 """How the C library and the runtimes of Go, Python, Java, Rust and Node.js word it."""
 FAILURES_MIN = 3
+HOW_TO_CONNECT = "serve its address with --stub, or allow --network host"
+EARLY_PHASES = frozenset({"pending", "creating", "provisioning", "initializing", "starting", "failed", "error"})
 
 
 def list_doubts(plan: Plan, reference: Reference, samples: Sequence[Record]) -> list[Finding]:
@@ -44,7 +46,7 @@ def list_doubts(plan: Plan, reference: Reference, samples: Sequence[Record]) -> 
 
 
 def _find_unready(plan: Plan, reference: Reference, record: Record) -> Iterator[Finding]:
-    """Yield the custom objects that should have the condition Ready, and have it after no step."""
+    """Yield the custom objects that should become ready, and are so after no step."""
     observer = Observer(reference.random_names, reference.literal)
     for write in record.writes:
         observer.follow(write)
@@ -65,6 +67,10 @@ def _find_unready(plan: Plan, reference: Reference, record: Record) -> Iterator[
             problems[name] = "it is " + shortened(": ".join(str(word) for word in words if word is not None))
         elif key in awaited:
             problems.setdefault(name, "it has no such condition, although its definition has a column for it")
+        elif problem := _explain_unready(value):
+            problems[name] = problem
+        elif problem is not None:
+            ready.add(name)
     for name in sorted(problems.keys() - ready):
         yield Finding.of(NEVER_READY, [name], f"{name} never becomes Ready: {problems[name]}")
 
@@ -77,13 +83,19 @@ def _find_failed_connection(record: Record) -> Iterator[Finding]:
     failures = [entry for entry in record.timeline if entry.kind == "log" and CONNECTION_FAILURE.search(entry.text)]
     # One failure may have several lines, as in a traceback, so only equal lines count together.
     counts = Counter(_drop_numbers(entry.text) for entry in failures)
-    for entry in failures:
-        if entry.position >= last_change.get(entry.step, 0) and counts[_drop_numbers(entry.text)] >= FAILURES_MIN:
-            yield Finding.of(NEVER_CONNECTS, ["connection"], f"a connection fails again and again: {_quote(entry.text)}")
+    final = [entry for entry in failures if entry.position >= last_change.get(entry.step, 0)]
+    # An operator that retries more slowly than the patience fails only once in a step.
+    active = {write.step for write in record.writes if write.actor == OPERATOR and write.step}
+    ends_most_steps = 2 * len(active & {entry.step for entry in final}) > len(active)
+    for entry in final:
+        if ends_most_steps or counts[_drop_numbers(entry.text)] >= FAILURES_MIN:
+            effect = f"a connection fails again and again: {_quote(entry.text)}; {HOW_TO_CONNECT}"
+            yield Finding.of(NEVER_CONNECTS, ["connection"], effect)
             return
     for key, value in _list_custom_objects(record):
         if CONNECTION_FAILURE.search(status := json.dumps(value.get("status"))):
-            yield Finding.of(NEVER_CONNECTS, ["connection"], f"the status of {key} reports a failed connection: {_quote(status)}")
+            effect = f"the status of {key} reports a failed connection: {_quote(status)}; {HOW_TO_CONNECT}"
+            yield Finding.of(NEVER_CONNECTS, ["connection"], effect)
             return
 
 
@@ -111,6 +123,16 @@ def _find_ready(value: Object) -> Object | None:
     match value:
         case {"status": {"conditions": [*conditions]}}:
             return next((each for each in conditions if isinstance(each, dict) and each.get("type") == "Ready"), None)
+    return None
+
+
+def _explain_unready(value: Object) -> str | None:
+    """Return why `status.ready` or `status.phase` says that an object is not ready: "" if it is, None without these fields."""
+    match value:
+        case {"status": {"ready": bool(is_ready)}}:
+            return "" if is_ready else "status.ready is false"
+        case {"status": {"phase": str(phase)}}:
+            return f"status.phase is {phase}" if phase.lower() in EARLY_PHASES else ""
     return None
 
 

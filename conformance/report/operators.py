@@ -33,7 +33,7 @@ def operator_lines(result: Result) -> list[str]:
     lines += [""] if groups else []
     if result.verdict is not Verdict.HOLDS and details["coverage"]:
         lines += labelled("covered", [details["covered"]])
-    lines += labelled("missing", details["gaps"] if result.verdict is Verdict.VIOLATED else ())
+    lines += labelled("doubts", details["gaps"] if result.verdict is Verdict.VIOLATED else ())
     lines += labelled("denied", [each["message"] for each in details["denied"]])
     lines += labelled("accepted", [each["message"] for each in details["accepted"]])
     lines += labelled("masked", details["masks"])

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from kubeproof.conformance.operators.harness.inputs import OperatorTest
-from kubeproof.conformance.operators.harness.record import USER, Ending, Entry, Key, Record, RecordedWrite
+from kubeproof.conformance.operators.harness.record import OPERATOR, USER, Ending, Entry, Key, Record, RecordedWrite
 from kubeproof.conformance.operators.health import list_doubts
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.reference import Reference
@@ -83,3 +83,21 @@ def test_a_connection_must_not_keep_failing(tmp_path: Path, failure: str) -> Non
     assert doubts(tmp_path, record_of({}, log=log, position=0)) == []
     assert doubts(tmp_path, record_of({}, log=(log[0], f"caused by {failure}", f"raised {failure}"))) == []
     assert len(doubts(tmp_path, record_of({"error": failure}))) == 1
+
+
+def test_a_slow_retry_fails_only_once_in_a_step(tmp_path):
+    def run(*failing):
+        record = record_of({}, {}, {})
+        writes = tuple(write._replace(actor=OPERATOR) for write in record.writes)
+        return record._replace(writes=writes, timeline=tuple(Entry(step, step, "log", "no such host") for step in failing))
+
+    [doubt] = doubts(tmp_path, run(1, 2))
+    assert "--stub" in doubt
+    assert doubts(tmp_path, run(1)) == []
+
+
+def test_a_status_without_conditions_may_tell_readiness(tmp_path):
+    assert doubts(tmp_path, record_of({"ready": False})) == ["Shop a never becomes Ready: status.ready is false"]
+    assert doubts(tmp_path, record_of({}, {"phase": "Pending"})) == ["Shop a never becomes Ready: status.phase is Pending"]
+    assert doubts(tmp_path, record_of({"ready": True}, {"ready": False})) == []
+    assert doubts(tmp_path, record_of({"phase": "Pending"}, {"phase": "Running"})) == []
