@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.host.driver import Processes
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Found
 from kubeproof.conformance.systems.kubernetes.inputs.dumps import controller_of
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZONE
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
@@ -124,7 +125,8 @@ class _Installation:
         if resource in (PODS, PERSISTENT_VOLUME_CLAIMS) and response.code in (403, 422):
             value = json.loads(request.body)
             value["metadata"]["namespace"] = requests.collection_of(request.path)[1]
-            self._result.rejections.setdefault(self._workload_of(value) or self._user_of(value), response.body["message"])
+            reason = conceal_rejection(response.body["message"])
+            self._result.rejections.setdefault(self._workload_of(value) or self._user_of(value), reason)
         self._pending += resource == PODS and response.code == 201
         return response
 

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
-from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
+from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, conceal_rejection
 
 LABELS = {"app": "web", "env": "prod", "command": "serve"}
 OUTPUT = ["--json", "--report", "out/page.html", "--sarif", "out/a.sarif", "--junit", "out/a.xml"]
@@ -92,8 +92,8 @@ def test_a_run_keeps_what_an_invariant_reads(expression, kept):
 
 def build_job(password):
     job = build_workload(password, "Job") | {"apiVersion": "batch/v1"}
-    job["spec"] = {"template": job["spec"]["template"]}
-    job["spec"]["template"]["spec"]["restartPolicy"] = "Never"
+    container = {"name": "a", "image": "a", "env": [{"name": "A", "value": password}]}  # A long message is cut before the value.
+    job["spec"] = {"template": {"spec": {"containers": [container], "restartPolicy": "Never"}}}
     return job
 
 
@@ -108,6 +108,12 @@ def test_a_rejected_update_quotes_no_value(build):
     Path("new.json").write_text(json.dumps(build("CANARYnew")))
     code, text = invoke("manifests", "new.json", "--from", "old.json", *OUTPUT)
     assert (code, "CANARY" in text) == (3, False), text
+
+
+def test_a_rejection_keeps_other_values():
+    selector = 'spec.selector: Invalid value: {"matchLabels":{"env":"a"}}: field is immutable'
+    message = f'[spec.args[0]: Invalid value: "CANARY": no, {selector}, spec: Invalid value: {{"command":["CANARY"]}}: no]'
+    assert conceal_rejection(message) == f"[spec.args[0]: Invalid value: no, {selector}, spec: Invalid value: no]"
 
 
 @pytest.mark.parametrize("value", [73519, ["CANARY"]])

@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.decoding import WEBHOOKS, F
 from kubeproof.conformance.systems.kubernetes.inputs.documents import UNRENDERED
 from kubeproof.conformance.systems.kubernetes.inputs.fields import keys_of
 from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE, Manifest
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.impl.apiserver import storage
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Response
@@ -82,9 +83,9 @@ def rejection(found: Found, response: Response, prefix: str = "") -> InvalidInpu
     """The error for an object that the server has rejected, at the line of the first field that it names."""
     causes = [each for each in (response.body.get("details") or {}).get("causes", ()) if each.get("field")]
     if response.code != 422 or not causes:
-        return invalid(found, f"{prefix}the API server rejects it: {response.body['message']}")
+        return invalid(found, f"{prefix}the API server rejects it: {conceal_rejection(response.body['message'])}")
     field, message = causes[0]["field"], causes[0]["message"]
-    return invalid(found, f"{prefix}{field}: {UNRENDERED if '{{' in message else message}", field)
+    return invalid(found, prefix + conceal_rejection(f"{field}: {UNRENDERED if '{{' in message else message}"), field)
 
 
 def invalid(found: Found, problem: str, field: str = "") -> InvalidInput:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -17,6 +18,8 @@ COPY = re.compile(r"last-applied|last-handled|/original$|/applied$")
 """The annotations in which kubectl, kopf, kapp and Rancher keep a copy of the whole object."""
 LABELS = re.compile(r"(?i:labels|selector)$")
 """The maps whose keys users choose, so that one may be called `command` or `env`."""
+QUOTATION = re.compile(r"(?<![\w.\[\]-])([\w.\[\]-]+): (?:Invalid|Unsupported|Duplicate) value(?=: )")
+"""The API server names a field, and then quotes its value as JSON."""
 
 Field = tuple[str, ...]
 """The last names on the way to a value, such as ("env", "value")."""
@@ -68,3 +71,20 @@ class Concealer:
         if not (text and isinstance(text, str)):
             return text
         return f"<hidden {self._numbers.setdefault(text, len(self._numbers) + 1)}>"
+
+
+def conceal_rejection(message: str) -> str:
+    """Return a message of the API server without the quoted values that are confidential, or have a confidential part."""
+    kept = []
+    end = 0
+    for quotation in QUOTATION.finditer(message):
+        try:
+            value, value_end = json.JSONDecoder().raw_decode(message, quotation.end() + len(": "))
+        except ValueError:
+            continue
+        for name in reversed(re.sub(r"\[\d+\]", "", quotation[1]).split(".")[-2:]):
+            value = {name: value}
+        if quotation.start() >= end and Concealer(lambda _: False).conceal(value) != value:
+            kept.append(message[end : quotation.end()])
+            end = value_end
+    return "".join(kept) + message[end:]

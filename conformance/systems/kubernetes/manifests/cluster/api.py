@@ -11,6 +11,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.conformance.systems.kubernetes.manifests.state import LONG_AGO, NOW, BudgetStatus
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, ref_of
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -91,7 +92,7 @@ class Api:
         response = self.handle(replace(path, as_written(new)), is_dry_run=True)
         self.handle(Request("DELETE", path, query={"propagationPolicy": "Background"}))
         if response.code >= 400:
-            raise InvalidInput(str(ref_of(new)), None, f"cannot replace the deployed version: {response.body['message']}")
+            raise InvalidInput(str(ref_of(new)), None, f"cannot replace the deployed version: {_explain(response)}")
 
     def admitted(self, namespace: str, pod: Json) -> Json | str:
         """A pod after admission, or the reason why it is rejected. Quotas are not yet asked."""
@@ -99,7 +100,7 @@ class Api:
         if text not in self._admitted:
             self._prepare(namespace, pod["spec"].get("serviceAccountName") or "default")
             response = self.handle(create(PODS.path(namespace), _named(pod)), is_dry_run=True)
-            self._admitted[text] = _stable(response.body) if response.code == CREATED else response.body["message"]
+            self._admitted[text] = _stable(response.body) if response.code == CREATED else _explain(response)
         return self._admitted[text]
 
     def quota_rejection(self, resource: Resource, namespace: str, value: Json, present: Iterable[Json]) -> str:
@@ -112,7 +113,7 @@ class Api:
         response = self.handle(create(resource.path(namespace), _named(value)), is_dry_run=True)
         for path in statuses:
             self.handle(merge(path, {"status": {"hard": None, "used": None}}))
-        return "" if response.code == CREATED else str(response.body["message"])
+        return "" if response.code == CREATED else _explain(response)
 
     def exceeds_quota(self, namespace: str, copies: Iterable[tuple[Json, int]]) -> bool:
         """Return whether so many copies of each object use more than a quota of their namespace allows."""
@@ -142,7 +143,7 @@ class Api:
         if response.code == CONFLICT:
             response = self.handle(get(resource.path(*key_of(value))))
         if response.code >= 400:
-            raise InvalidInput(str(ref_of(value)), None, f"is rejected by the API server: {response.body['message']}")
+            raise InvalidInput(str(ref_of(value)), None, f"is rejected by the API server: {_explain(response)}")
         return _stable(response.body)
 
     def _prepare(self, namespace: str, account: str) -> None:
@@ -240,3 +241,7 @@ def _stable(value: Json) -> Json:
 def _read_amounts(statuses: dict[str, Json], field: str) -> dict[tuple[str, str], int]:
     """Return what quotas have in a field of their status, by the quota and the resource."""
     return {(path, name): parse(text).nanos for path, status in statuses.items() for name, text in status[field].items()}
+
+
+def _explain(response: Response) -> str:
+    return conceal_rejection(response.body["message"])
