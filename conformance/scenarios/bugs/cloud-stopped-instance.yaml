@@ -6,4 +6,4 @@ expected: violated
 property: stopped_nodes_stay
 distinct:
   - {size: {}, states: 5}
-bug: {}
+bug: {refused_by: {cloud: look_up.not_found}}

@@ -12,6 +12,8 @@ from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.refinement.inductive import hold_in_every_state
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import refine
+from kubeproof.impl.cloud import node_lifecycle
+from kubeproof.impl.cloud.calls import InstanceExists
 from kubeproof.impl.controllers import deployment
 
 
@@ -59,6 +61,19 @@ def test_steps_of_bugs_without_a_scenario_are_rejected(specification, cluster, b
         exploration.run()
     found = refine(mapping, model, exploration.taken_steps())
     assert {each.why.reason for each in found.refused} == {guard}
+
+
+def test_the_deletion_of_a_node_is_rejected_if_the_cloud_has_its_instance(monkeypatch):
+    def find_reasons():
+        model = model_of("control-plane")(cluster="stopped-instance")
+        exploration = Exploration(model, Limits())
+        with suppress(Broken):
+            exploration.run()
+        return {each.why.reason for each in refine(map_of("cloud"), model, exploration.taken_steps()).refused}
+
+    assert find_reasons() == set()
+    monkeypatch.setattr(node_lifecycle, "InstanceExists", lambda name, _provider_id: InstanceExists(name, "demo://other"))
+    assert find_reasons() == {"look_up.not_found"}
 
 
 def test_a_deployment_that_takes_wanted_pods_for_available_ones_is_rejected(monkeypatch):
