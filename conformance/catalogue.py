@@ -134,7 +134,7 @@ SUBJECTS = (
             "nodes": "conformance.systems.kubernetes.refinement.scripted.nodes:NODES",
             "rolling_update": "conformance.systems.kubernetes.refinement.scripted.rolling_update:ROLLING_UPDATE",
             "stateful_set": "conformance.systems.kubernetes.refinement.stateful_set:OF_SCRIPTS",
-            "surge": "conformance.systems.kubernetes.refinement.surge:OF_SCRIPTS",
+            "surge": "conformance.systems.kubernetes.refinement.scripted.surge:SURGE",
             "volume_binding": "conformance.systems.kubernetes.refinement.scripted.volume_binding:VOLUME_BINDING",
         },
     ),

@@ -2,8 +2,7 @@
 
 Writes do not tell what a controller has cached. So each resize is explained as that of a controller which has observed all
 ReplicaSets, and the ReplicaSet controller may act on the largest size that it has not yet replaced by a later observedGeneration.
-A change of the Deployment has taken effect when all informers have caught up and no process has work. The queue is then empty,
-which the specification allows only if there is no work: so a lost wake-up is rejected.
+scripted/surge.py and failover/surge.py replace both by the real caches.
 """
 
 from __future__ import annotations
@@ -23,9 +22,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.writes import WORKLOADS, Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
-from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules.replicas import limits, reported, size
-from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_UP, CRASH, ERROR, Step
 from kubeproof.models import surge as spec
 from kubeproof.models.logic import forall
 
@@ -43,8 +40,8 @@ class Surge(Abstraction):
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
-        self._deployment: Object | None = None
-        self._latest = NOT_CREATED
+        self.deployment: Object | None = None
+        self.latest_replica_set = NOT_CREATED
         self._replicas = 0
         self._minimum = 0
         self._limit = 0
@@ -55,8 +52,7 @@ class Surge(Abstraction):
         self._owners: dict[str, str] = {}
         self._active: set[str] = set()
         self._available: set[str] = set()
-        self._reported: set[str] = set()
-        self._may_retry = False
+        self.reported: set[str] = set()
         self._now = inf
 
     def leaves_out(self) -> list[str]:
@@ -78,47 +74,35 @@ class Surge(Abstraction):
 
     def state(self) -> Tuples:
         return {
-            spec.latest: [(self._latest,)],
+            spec.latest: [(self.latest_replica_set,)],
             spec.wanted: range(self._replicas),
             spec.needed: range(self._minimum),
             spec.allowed: self._holders,
             spec.changing: [()] if self._is_changing else [],
-            spec.given: self._list_given(),
+            spec.given: self.list_given(),
             spec.observed: self.observed,
             spec.active: self._active,
             spec.available: self._available,
-            spec.reported: self._reported,
+            spec.reported: self.reported,
             spec.runs: [()],
         }
-
-    def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
-        if isinstance(step, Step):
-            self._now = step.time
-            yield from self._explain_availability()
-        event = step.name if isinstance(step, Step) else ""
-        self._may_retry |= event == ERROR
-        if event == CAUGHT_UP:
-            yield from self._catch_up()
-        if event == CRASH:
-            yield "stop", {}
-            yield "start", {}
-        yield from super().follow(writes, step)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         if write.kind == "deployments":
             return self._explain_deployment(write)
         return self._explain_replica_set(write) if write.kind == "replicasets" else self._explain_pod(write)
 
-    def _catch_up(self) -> Iterator[Proposal]:
-        if self._is_changing and not at(self._deployment, "spec", "paused"):
+    def pass_time(self, now: float) -> Iterator[Proposal]:
+        """Yield the pods that become available by a time."""
+        self._now = now
+        return self._explain_availability()
+
+    def catch_up(self) -> Iterator[Proposal]:
+        """Yield the actions by which the latest change of the Deployment has taken effect."""
+        if self._is_changing:
             self._is_changing = False
             yield "catch_up", {}
         yield from self._lower_limit()
-        # Recreate also waits for terminating pods, and a failed sync for its backoff.
-        is_rolling = at(self._deployment, "spec", "strategy", "type") == "RollingUpdate"
-        if is_rolling and not self._is_changing and not self._may_retry:
-            yield "observe", {}
-            yield "finish", {}
 
     def _lower_limit(self) -> Iterator[Proposal]:
         """A lower maxSurge reduces no ReplicaSet, so a place beyond the limit goes only when it is free."""
@@ -128,7 +112,7 @@ class Surge(Abstraction):
             yield "lower_limit", {"x": place}
 
     def _explain_deployment(self, write: Write) -> Iterator[Proposal]:
-        self._deployment = write.value
+        self.deployment = write.value
         if at(write.old, "spec") == write.value["spec"]:
             return
         self._is_changing = True
@@ -146,10 +130,10 @@ class Surge(Abstraction):
 
     def _follow_template(self) -> Iterator[Proposal]:
         replica_sets = [write.new for write in self.latest("replicasets").values() if write.new]
-        equal = [uid(found) for found in replica_sets if self._deployment and template_of(found) == template_of(self._deployment)]
+        equal = [uid(found) for found in replica_sets if self.deployment and template_of(found) == template_of(self.deployment)]
         latest = next(iter(equal), NOT_CREATED)
-        if latest != self._latest:
-            self._latest = latest
+        if latest != self.latest_replica_set:
+            self.latest_replica_set = latest
             self._is_changing = True
             yield "roll_over", {"o": latest}
 
@@ -157,17 +141,19 @@ class Surge(Abstraction):
         owner = uid(write.value)
         yield from self._follow_template()
         for _ in range(size(write.old), size(write.new)):
-            self._holders[place := self._place_of("")] = owner
+            place = self._place_of("")
             yield from self.explain_resize("grow", {"o": owner, "x": place})
+            self._holders[place] = owner
         for _ in range(size(write.new), size(write.old)):
-            self._holders[place := self._place_of(owner)] = ""
+            place = self._place_of(owner)
             yield from self.explain_resize("shrink", {"o": owner, "x": place})
+            self._holders[place] = ""
         if not self._is_changing:
             yield from self._lower_limit()
         yield from self._explain_availability()
         pods = {pod for pod, its_owner in self._owners.items() if its_owner == owner}
         if reported(write.new) == len(pods & self._available):
-            self._reported = (self._reported - pods) | (pods & self._available)
+            self.reported = (self.reported - pods) | (pods & self._available)
             yield "report", {"o": owner}
         yield from self.explain_observed_size(write)
 
@@ -185,7 +171,7 @@ class Surge(Abstraction):
 
     def observe_size(self, owner: str, count: int) -> Iterator[Proposal]:
         """Bring the observed size of a ReplicaSet to a count, as far as that is on the way to its present size."""
-        given = {place for holder, place in self._list_given() if holder == owner}
+        given = {place for holder, place in self.list_given() if holder == owner}
         observed = self.find_observed(owner)
         if count == len(given):
             news = sorted(given ^ observed)
@@ -226,7 +212,8 @@ class Surge(Abstraction):
             yield "become_available" if pod in available else "fail", {"p": pod}
         self._available = available
 
-    def _list_given(self) -> list[tuple[str, int]]:
+    def list_given(self) -> list[tuple[str, int]]:
+        """Return each place that is given, after its ReplicaSet."""
         return [(holder, place) for place, holder in self._holders.items() if holder]
 
     def _place_of(self, holder: str) -> int:
@@ -238,6 +225,3 @@ def _count_to(up: str, down: str, old: int, new: int) -> Iterator[Proposal]:
         yield up, {"r": replica}
     for replica in range(new, old):
         yield down, {"r": replica}
-
-
-OF_SCRIPTS = of_scripts(Surge)

@@ -18,7 +18,9 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write, actor_of
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, describe, is_violated
+from kubeproof.conformance.systems.kubernetes.rules.conduct import MANAGER
 from kubeproof.conformance.systems.kubernetes.rules.rule import CLOUD, CONVERGED, FORBIDDEN, RESPONSE, RESYNC, WRITE, Outcome
+from kubeproof.conformance.systems.kubernetes.scripted.caches import Cached, read_cached
 from kubeproof.conformance.systems.kubernetes.scripted.processes import KUBELET, SCHEDULER, starts
 from kubeproof.conformance.systems.kubernetes.scripted.resyncs import Resync
 from kubeproof.conformance.systems.kubernetes.scripted.script import (
@@ -82,6 +84,8 @@ class Step(NamedTuple):
     """The process that has the fault."""
     violation: str = ""
     """What a violated rule has expected, and what it got."""
+    cached: Cached | None = None
+    """During a turn of kube-controller-manager, this is from its beginning: a key that is being processed is still queued."""
 
     @property
     def sentence(self) -> str:
@@ -144,6 +148,7 @@ class Execution(Processes):
         """The watches that have had their chance of a fault during the present action."""
         self._delay, self._failing = Delay(()), Fail()
         self._is_reading = self._is_converging = False
+        self._cached_at_turn: Cached | None = None
         try:
             with suppress(_Violated):
                 self._run()
@@ -275,10 +280,12 @@ class Execution(Processes):
 
     def _take_turn(self, name: str) -> Iterator[None]:
         self._is_reading = False
+        self._cached_at_turn = read_cached(self._running.get(MANAGER), self.history)
         try:
             yield from super()._take_turn(name)
         except _Crashed:
             self._start(name)
+        self._cached_at_turn = None
 
     # ---- requests
 
@@ -403,7 +410,8 @@ class Execution(Processes):
         kept = frozenset([id_ for id_, finding in findings.items() if finding])
         violated = {id_: describe(finding) for id_, finding in findings.items() if is_violated(finding)}
         objects, now, violation = self.history.objects, self.history.now, "; ".join(violated.values())
-        self.steps.append(Step(name, what, objects, kept, frozenset(violated), now, cause, process, violation))
+        cached = self._cached_at_turn or read_cached(self._running.get(MANAGER), self.history)
+        self.steps.append(Step(name, what, objects, kept, frozenset(violated), now, cause, process, violation, cached))
         if violated.keys() - {rule.id for rule in self._script.hazards}:
             raise _Violated
 

@@ -73,7 +73,7 @@ class Surge(surge.Surge):
 
     def _assume_observed(self, owner: str, count: int) -> None:
         """Make a count the observed size, without an action. It prefers places that are observed or given to made-up ones."""
-        given = [place for holder, place in super().state()[spec.given] if holder == owner]
+        given = [place for holder, place in self.list_given() if holder == owner]
         places = [*dict.fromkeys((*sorted(self.find_observed(owner)), *given, *range(-count, 0)))]
         self.observed = {pair for pair in self.observed if pair[0] != owner} | {(owner, place) for place in places[:count]}
 

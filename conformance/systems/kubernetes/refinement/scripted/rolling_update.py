@@ -1,6 +1,7 @@
 """The ReplicaSets and pods of a Deployment with the strategy Recreate, in the terms of models/rolling_update.py.
 
 That specification waits for the pods of a reduced ReplicaSet, which only this strategy does. A pod is present until it has ended.
+Writes do not tell which size a ReplicaSet acts on, but the steps of a script do.
 """
 
 from __future__ import annotations
@@ -12,6 +13,8 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.refinement.abstraction import Abstraction, Elements, Proposal, Tuples
 from kubeproof.conformance.systems.kubernetes.refinement.scripted.steps import of_scripts
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
+from kubeproof.conformance.systems.kubernetes.scripted.caches import is_current
+from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import rolling_update as spec
 
 
@@ -64,13 +67,15 @@ class RollingUpdate(Abstraction):
             self._given.remove((owner, place))
             yield "shrink", {"o": owner, "x": place}
         if at(write.value, "status", "observedGeneration") == write.value["metadata"]["generation"]:
-            yield self._observe(owner)
+            yield from self.assume_observed(owner)
 
     def _of_pod(self, write: Write) -> Iterator[Proposal]:
         pod, owner = uid(write.value), controller(write.value)
         if write.creates:
-            self._owners[pod], self._places[pod] = owner, min(self._free(owner), default=0)
-            yield from (self._observe(owner), ("create", {"p": pod, "x": self._places[pod]}))
+            yield from self.assume_observed(owner)
+            self._owners[pod] = owner
+            self._places[pod] = self._choose_place(owner)
+            yield "create", {"p": pod, "x": self._places[pod]}
         elif pod in self._places and (write.new is None or has_ended(write.new)):
             del self._places[pod]
             yield "delete", {"p": pod}
@@ -81,6 +86,10 @@ class RollingUpdate(Abstraction):
                 self._places[other] = place
                 yield "rearrange", {"p": other, "x": place}
 
+    def assume_observed(self, owner: str) -> Iterator[Proposal]:
+        """Yield that a ReplicaSet has observed its present size, since it has written a pod or its status."""
+        yield self._observe(owner)
+
     def _observe(self, owner: str) -> Proposal:
         self._observed = {pair for pair in self._observed if pair[0] != owner} | {(owner, x) for x in self._places_of(owner)}
         return "observe", {"o": owner}
@@ -88,8 +97,27 @@ class RollingUpdate(Abstraction):
     def _places_of(self, owner: str) -> list[int]:
         return sorted(place for holder, place in self._given if holder == owner)
 
+    def _choose_place(self, owner: str) -> int:
+        """Prefer a place that the ReplicaSet has observed. It may have lost that one meanwhile."""
+        observed = {place for holder, place in self._observed if holder == owner} - {*self._places.values()}
+        free = self._free(owner)
+        return min(observed.intersection(free) or observed or free, default=0)
+
     def _free(self, owner: str) -> list[int]:
         return [place for place in self._places_of(owner) if place not in self._places.values()]
 
 
-ROLLING_UPDATE = of_scripts(RollingUpdate)
+class WithCache(RollingUpdate):
+    """A ReplicaSet has observed its size when the real cache has it."""
+
+    def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
+        if step.cached and is_current(step.cached.replica_sets, self.latest("replicasets")):
+            yield from map(self._observe, sorted({owner for owner, _ in self._given ^ self._observed}))
+        yield from super().follow(writes, step)
+
+    def assume_observed(self, _owner: str) -> Iterator[Proposal]:
+        """The cache tells that."""
+        yield from ()
+
+
+ROLLING_UPDATE = of_scripts(WithCache)

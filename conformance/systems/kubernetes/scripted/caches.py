@@ -1,0 +1,43 @@
+"""What the controllers of Deployments and ReplicaSets have cached and queued at a step, for refinement mappings."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import History
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.impl.client.manager import ControllerManager
+from kubeproof.impl.client.process import Running
+from kubeproof.impl.client.requests import DEPLOYMENTS, REPLICA_SETS
+
+DEPLOYMENT_CONTROLLER = "deployment-controller"
+
+
+class Cached(NamedTuple):
+    """The state of kube-controller-manager after so many `writes`. Its controllers share their informers."""
+
+    writes: int
+    deployments: list[Object]
+    replica_sets: list[Object]
+    is_queued: bool
+    """Whether a Deployment is due, or backs off after a failure. The timer of its progress deadline does not count."""
+
+
+def is_current(cached: Iterable[Object], latest: Mapping[str, Write]) -> bool:
+    """Return whether a cache has the objects that the latest writes of their kind have left. These are given by UID."""
+    stored = {its_uid: write.new["metadata"]["resourceVersion"] for its_uid, write in latest.items() if write.new}
+    return stored == {uid(each): each["metadata"]["resourceVersion"] for each in cached}
+
+
+def read_cached(process: Running | None, history: History) -> Cached | None:
+    """Return the state of a process between its turns, or None if it has no Deployment controller."""
+    if not isinstance(process, ControllerManager) or not process.workers.sees_all(DEPLOYMENTS):
+        return None
+    for controller, (queue, *_) in process.workers.states(history.now):
+        if controller.name == DEPLOYMENT_CONTROLLER:
+            failed = dict(queue.failures)
+            is_queued = bool(queue.due) or any(wait_s <= 0 or key in failed for key, wait_s in queue.waiting)
+            return Cached(history.count, process.view.all(DEPLOYMENTS), process.view.all(REPLICA_SETS), is_queued)
+    return None
