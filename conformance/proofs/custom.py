@@ -205,9 +205,8 @@ class _Proof:
 
         spec = _omit(self._spec, self._violations)
         spec = replace(spec, properties=spec.properties | self._list_open(), witnesses={})
-        for guess in strengthen(spec, check_limits):
-            if not self._list_open().keys().isdisjoint(guess.properties):
-                self._confirm(guess, [each for name, each in guess.properties.items() if name not in spec.properties])
+        for guess in strengthen(spec, lambda name: name in self._list_open(), check_limits):
+            self._confirm(guess, [each for name, each in guess.properties.items() if name not in spec.properties])
             if not self._list_open():
                 return
 

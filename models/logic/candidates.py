@@ -281,7 +281,8 @@ def _list_atoms(spec: Specification, variables: Sequence[Variable]) -> list[Form
 def _list_causes(action: Action) -> Iterator[Formula]:
     """Yield what must have held for each update: the guards, for some values of the parameters that the update does not record.
 
-    If `become_leader(n, q)` records only n, then the cause of a leader is that some quorum has voted for it.
+    If `become_leader(n, q)` records only n, then the cause of a leader is that some quorum has voted for it. A cause that
+    asks for one element for each other one of the same sort is left out: the prover may search for minutes (alternation.py).
     """
     guards = [part for guard in action.guards.values() for part in (guard.parts if isinstance(guard, And) else [guard])]
     for update in action.updates.values():
@@ -289,7 +290,8 @@ def _list_causes(action: Action) -> Iterator[Formula]:
         relevant = [guard for guard in guards if free_variables(guard) & forgotten]
         for cause in (*relevant, conjunction(*relevant)):
             hidden = tuple(each for each in action.parameters if each in forgotten & free_variables(cause))
-            if hidden and all(each.sort is not Real for each in hidden):
+            undecidable = {Real, *(each.sort for each in free_variables(cause) - forgotten)}
+            if hidden and undecidable.isdisjoint(each.sort for each in hidden):
                 yield for_some(hidden, cause)
 
 

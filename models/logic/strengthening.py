@@ -14,7 +14,7 @@ from random import Random
 
 from kubeproof.models.logic.candidates import Candidates, list_widths
 from kubeproof.models.logic.evaluator import after, evaluate, solutions
-from kubeproof.models.logic.formulas import FALSE, name_of
+from kubeproof.models.logic.formulas import FALSE
 from kubeproof.models.logic.grounded import Condition, either
 from kubeproof.models.logic.reachable import find_violation, list_finite_guards
 from kubeproof.models.logic.satisfiable import Run
@@ -25,31 +25,36 @@ from kubeproof.models.logic.unrolling import Sizes, Unrolling, list_sizes
 SHAPES = ((0, 3), (1, 3), (1, 4), (2, 4), (1, 6))
 """The candidates that are tried in turn: the extra variables of a sort, and the literals of a clause."""
 ELEMENTS_MAX = 4
+LARGER_SIZES_MAX = 3
 QUERY_S = 5.0
 WALK_STEPS = 30
 _NOTHING = Property("nothing", Kind.INVARIANT, "Every state violates this.", (), FALSE)
 
 
-def strengthen(spec: Specification, check_limits: Callable[[], None]) -> Iterator[Specification]:
+def strengthen(spec: Specification, is_open: Callable[[str], bool], check_limits: Callable[[], None]) -> Iterator[Specification]:
     """Yield specifications that have some of the properties and new invariants, and that seem to be inductive.
 
+    If a property of one `is_open` even afterwards, the guess may rest on the few elements, and is repaired with more of them.
     Later ones come from more candidates. Raises TimeoutError.
     """
-    small = [sizes for sizes in list_sizes(spec) if _is_small(spec, sizes) or sizes in spec.universes]
-    instances = [_Instance(spec, sizes) for sizes in small or list_sizes(spec)]
+    every = list_sizes(spec)
+    small = [sizes for sizes in every if max(sizes.values(), default=0) <= ELEMENTS_MAX or sizes in spec.universes]
+    larger = [sizes for sizes in every if sizes not in small][:LARGER_SIZES_MAX]
+    instances = [_Instance(spec, sizes) for sizes in small]
     for extra, literals_max in SHAPES:
         if not (widths := list_widths(spec, extra)):
             continue
         houdini = _Houdini(spec, instances, Candidates(spec, widths, literals_max, check_limits), check_limits)
         kept, clauses = houdini.run()
-        if kept:
-            yield _extend(spec, kept, clauses)
-
-
-def _is_small(spec: Specification, sizes: Sizes) -> bool:
-    """Long orders count as small with two elements of other sorts. They refute the clauses that an order is short."""
-    plain = [sizes[name_of(sort)] for sort in spec.sorts if not sort.ordered]
-    return max(sizes.values(), default=0) <= ELEMENTS_MAX or max(plain, default=0) <= 2
+        is_new = True
+        while any(is_open(each.name) for each in kept):
+            if is_new:
+                yield _extend(spec, kept, clauses)
+            if not larger or not any(is_open(each.name) for each in kept):
+                break
+            instances.append(_Instance(spec, larger.pop(0)))
+            if is_new := instances[-1].refutes([*kept, *clauses]):
+                kept, clauses = houdini.run()
 
 
 def _extend(spec: Specification, kept: Sequence[Property], clauses: Sequence[Property]) -> Specification:
@@ -78,6 +83,10 @@ class _Instance:
         invariants = [each for each in properties if each.kind is Kind.INVARIANT]
         corollaries = [each for each in properties if each.kind is Kind.COROLLARY]
         return self._states.find(invariants, corollaries) or self._steps.find(invariants, properties)
+
+    def refutes(self, properties: Sequence[Property]) -> bool:
+        """Whether the properties are not inductive in this size."""
+        return bool(self.find_start(properties) or self.find_step(properties))
 
 
 class _Runs:
@@ -124,7 +133,7 @@ class _Houdini:
         self._guards = list_finite_guards(spec)
 
     def run(self) -> tuple[list[Property], list[Property]]:
-        """Return the properties that remain, and the clauses that they need."""
+        """Return the properties that remain, and the clauses that they need. A later call resumes, with any new instances."""
         for instance in self._instances:
             if start := instance.find_start([_NOTHING]):
                 self._admit(start)

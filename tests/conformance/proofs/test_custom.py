@@ -297,3 +297,64 @@ def test_an_election_by_quorums_is_strengthened(prove):
 def test_a_second_vote_elects_a_second_leader(prove):
     result = prove(VOTES.replace("forall(Node, lambda k: ~vote(n, k, t))", "~vote(n, m, t)"))["alone"]
     assert (result.verdict, result.details["steps"]) == ("violated", 4)
+
+
+RING = """from kubeproof.spec import *
+class Node(Element, ordered=True): "A process, by its id."
+s = Specification("s", "A test.", (Node,))
+btw = s.relation("btw", Node, Node, Node, rigid=True)
+leader, pending = s.relation("leader", Node), s.relation("pending", Node, Node)
+s.axiom("trans", forall(Node, lambda w, x, y, z: (btw(w, x, y) & btw(w, y, z)) >> btw(w, x, z)), "A ring.")
+s.axiom("acyc", forall(Node, lambda w, x, y: btw(w, x, y) >> ~btw(w, y, x)), "A ring.")
+s.axiom("total", forall(Node, lambda w, x, y: btw(w, x, y) | btw(w, y, x) | (w == x) | (w == y) | (x == y)), "A ring.")
+s.axiom("cyc", forall(Node, lambda x, y, z: btw(x, y, z) >> btw(y, z, x)), "A ring.")
+s.init("none", forall(Node, lambda n, m: ~leader(n) & ~pending(n, m)))
+def follows(n, m): return (n != m) & forall(Node, lambda z: ((z != n) & (z != m)) >> btw(n, m, z))
+@s.action
+def send(do, n: Node, m: Node):
+    do.require(follows(n, m), "next")
+    do.add(pending, n, m)
+@s.action
+def forward(do, i: Node, n: Node, m: Node):
+    do.require(follows(n, m) & pending(i, n) & (n < i), "greater")
+    do.add(pending, i, m)
+@s.action
+def win(do, n: Node):
+    do.require(pending(n, n), "own")
+    do.add(leader, n)
+@s.invariant
+def one(n: Node, m: Node):
+    return (leader(n) & leader(m)) >> (n == m)
+"""
+HANDOVER = """from kubeproof.spec import *
+class Node(Element): "A host."
+class Epoch(Element, ordered=True): "An epoch."
+s = Specification("s", "A test.", (Node, Epoch))
+ep, held = s.function("ep", Node, to=Epoch), s.relation("held", Node)
+transfer, locked = s.relation("transfer", Epoch, Node), s.relation("locked", Epoch, Node)
+first = s.constant("first", Node)
+s.init("one", forall(Node, lambda n: iff(held(n), n == first) & ((n != first) >> (ep(n) < ep(first)))))
+s.init("none", forall(Node, Epoch, lambda n, e: ~transfer(e, n) & ~locked(e, n)))
+@s.action
+def grant(do, n: Node, m: Node, e: Epoch):
+    do.require(held(n) & (ep(n) < e), "holds")
+    do.add(transfer, e, m); do.remove(held, n)
+@s.action
+def accept(do, n: Node, e: Epoch):
+    do.require(transfer(e, n) & (ep(n) < e), "new")
+    do.add(held, n); do.assign(ep, (n,), e); do.add(locked, e, n)
+@s.invariant
+def unique(e: Epoch, n: Node, m: Node):
+    return (locked(e, n) & locked(e, m)) >> (n == m)
+"""
+
+
+def test_a_ring_gets_no_clause_that_the_prover_cannot_decide(prove):
+    results = prove(RING)
+    assert verdicts(results) == {"holds"}
+    assert "exists(" not in results["one"].details["strengthening"]
+
+
+@pytest.mark.slow
+def test_a_guess_that_rests_on_few_elements_is_repaired(prove):
+    assert verdicts(prove(HANDOVER)) == {"holds"}
