@@ -130,6 +130,10 @@ class Cloud(OfStore):
         for each in sorted(is_ - was):
             calls += lead(("request_balancer", {"s": each}), ("create_balancer", {"s": each}))
         calls += [("delete_balancer", {"c": CONTROLLER, "s": each}) for each in sorted(was - is_)]
+        # The API server's step has assumed `delete_balancer` before the removal of a finalizer. This shows whether that is true.
+        released = {uid(each) for each in shown if each.get("kind") == "Service" and not _is_protected(each)}
+        for each in sorted(released & was & is_):
+            calls += lead(("remove_finalizer", {"s": each}))
         return Explained.of({**IDLE, spec.balancer: was}, calls, {**IDLE, spec.balancer: is_})._replace(given=protected)
 
     def _explain_deletion(self, busy: Suspended, deletion: Sent) -> Explained:

@@ -12,8 +12,8 @@ from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.refinement.inductive import hold_in_every_state
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.scenarios.refine import refine
-from kubeproof.impl.cloud import node_lifecycle
-from kubeproof.impl.cloud.calls import InstanceExists
+from kubeproof.impl.cloud import node_lifecycle, services
+from kubeproof.impl.cloud.calls import GetLoadBalancer, InstanceExists
 from kubeproof.impl.controllers import deployment
 
 
@@ -63,17 +63,24 @@ def test_steps_of_bugs_without_a_scenario_are_rejected(specification, cluster, b
     assert {each.why.reason for each in found.refused} == {guard}
 
 
-def test_the_deletion_of_a_node_is_rejected_if_the_cloud_has_its_instance(monkeypatch):
-    def find_reasons():
-        model = model_of("control-plane")(cluster="stopped-instance")
-        exploration = Exploration(model, Limits())
-        with suppress(Broken):
-            exploration.run()
-        return {each.why.reason for each in refine(map_of("cloud"), model, exploration.taken_steps()).refused}
+def find_reasons_of_cloud(cluster):
+    model = model_of("control-plane")(cluster=cluster)
+    exploration = Exploration(model, Limits())
+    with suppress(Broken):
+        exploration.run()
+    return {each.why.reason for each in refine(map_of("cloud"), model, exploration.taken_steps()).refused}
 
-    assert find_reasons() == set()
+
+def test_the_deletion_of_a_node_is_rejected_if_the_cloud_has_its_instance(monkeypatch):
+    assert find_reasons_of_cloud("stopped-instance") == set()
     monkeypatch.setattr(node_lifecycle, "InstanceExists", lambda name, _provider_id: InstanceExists(name, "demo://other"))
-    assert find_reasons() == {"look_up.not_found"}
+    assert find_reasons_of_cloud("stopped-instance") == {"look_up.not_found"}
+
+
+def test_the_removal_of_a_finalizer_is_rejected_if_the_cloud_keeps_the_load_balancer(monkeypatch):
+    assert find_reasons_of_cloud("load-balancer") == set()
+    monkeypatch.setattr(services, "GetLoadBalancer", lambda _name: GetLoadBalancer("default/other"))
+    assert find_reasons_of_cloud("load-balancer") == {"remove_finalizer.balancer_is_deleted"}
 
 
 def test_a_deployment_that_takes_wanted_pods_for_available_ones_is_rejected(monkeypatch):
