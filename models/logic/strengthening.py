@@ -41,6 +41,8 @@ def strengthen(spec: Specification, is_open: Callable[[str], bool], check_limits
     small = [sizes for sizes in every if max(sizes.values(), default=0) <= ELEMENTS_MAX or sizes in spec.universes]
     larger = [sizes for sizes in every if sizes not in small][:LARGER_SIZES_MAX]
     instances = [_Instance(spec, sizes) for sizes in small]
+    # Properties may be proven by different guesses, which are then pasted into one file.
+    names = (name for number in count(1) if (name := f"auxiliary_{number}") not in spec.properties)
     for extra, literals_max in SHAPES:
         if not (widths := list_widths(spec, extra)):
             continue
@@ -49,7 +51,7 @@ def strengthen(spec: Specification, is_open: Callable[[str], bool], check_limits
         is_new = True
         while any(is_open(each.name) for each in kept):
             if is_new:
-                yield _extend(spec, kept, clauses)
+                yield _extend(spec, kept, [replace(clause, name=next(names)) for clause in clauses])
             if not larger or not any(is_open(each.name) for each in kept):
                 break
             instances.append(_Instance(spec, larger.pop(0)))
@@ -59,8 +61,7 @@ def strengthen(spec: Specification, is_open: Callable[[str], bool], check_limits
 
 def _extend(spec: Specification, kept: Sequence[Property], clauses: Sequence[Property]) -> Specification:
     """Return the specification in which these properties may assume all invariants among them, and no lemma."""
-    names = (name for number in count(1) if (name := f"auxiliary_{number}") not in spec.properties)
-    every = [*(replace(clause, name=next(names)) for clause in clauses), *kept]
+    every = [*clauses, *kept]
     return replace(spec, properties={each.name: replace(each, layer=0, using=None) for each in every}, lemmas={})
 
 

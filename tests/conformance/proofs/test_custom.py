@@ -358,3 +358,17 @@ def test_a_ring_gets_no_clause_that_the_prover_cannot_decide(prove):
 @pytest.mark.slow
 def test_a_guess_that_rests_on_few_elements_is_repaired(prove):
     assert verdicts(prove(HANDOVER)) == {"holds"}
+
+
+def test_the_strengthenings_of_two_properties_can_be_pasted_together(prove):
+    more = """@s.action
+def work(do, n: Node):
+    do.require(b(n), "entered")
+    do.add(c, n)
+@s.invariant
+def asked(n: Node):
+    return c(n) >> a(n)
+"""
+    results = prove(HEAD + LOCK + more)
+    sources = [results[name].details["strengthening"] for name in ("asked", "alone")]
+    assert verdicts(prove(HEAD + LOCK + more + "\n".join(dict.fromkeys(sources)))) == {"holds"}
