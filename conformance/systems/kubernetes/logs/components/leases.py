@@ -24,6 +24,7 @@ class Belief:
     """A process believes to hold a Lease from `first` to `last` at least. The first line is its acquisition, or the log's.
 
     It `is_given_up` at `last`, or else its log just ends, or goes on with a `restart`.
+    If it `is_mixed`, its log has several processes with its pid, so `first` and `last` may be of two.
     """
 
     lease: str
@@ -31,6 +32,7 @@ class Belief:
     last: Entry
     is_given_up: bool = False
     restart: Entry | None = None
+    is_mixed: bool = False
 
     @property
     def name(self) -> str:
@@ -41,13 +43,30 @@ def beliefs_in(logs: Sequence[Log]) -> dict[str, list[Belief]]:
     """By Lease, the earliest first. A log may have been saved twice."""
     found: dict[str, list[Belief]] = defaultdict(list)
     beliefs = [belief for entries in _join_rotated(logs) for belief in _beliefs(entries)]
+    mixed = {(log, pid) for log in logs for pid in _find_shared_pids(log)}
     for belief in sorted(beliefs, key=lambda each: each.first.time):
+        belief.is_mixed = (belief.last.log, belief.last.pid) in mixed
         same = found[belief.lease]
         if not same or belief.first.time - same[-1].first.time >= 1 or belief.first.pid != same[-1].first.pid:
             same.append(belief)
         elif belief.last.time > same[-1].last.time:
             same[-1] = belief
     return found
+
+
+def _find_shared_pids(log: Log) -> Iterator[str]:
+    """Yield the pids whose lines go back to a time that they have covered already. In a container, each process has pid 1."""
+    runs: dict[str, list[list[float]]] = defaultdict(list)
+    for entry in log.entries:
+        if entry.kind in (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.WORKS, *_ENDS):
+            own = runs[entry.pid]
+            if not own or entry.time < own[-1][-1] - CLOCKS_DIFFER_S:
+                own.append([])
+            own[-1].append(entry.time)
+    for pid, own in runs.items():
+        periods = sorted((min(run), max(run)) for run in own)
+        if any(later[0] < earlier[1] - CLOCKS_DIFFER_S for earlier, later in pairwise(periods)):
+            yield pid
 
 
 def _join_rotated(logs: Iterable[Log]) -> Iterator[list[Entry]]:
@@ -94,8 +113,17 @@ def _beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
 def overlaps(beliefs: Sequence[Belief]) -> Iterator[tuple[Belief, Belief]]:
     """The former leaders, each with the first process that has acquired the Lease while it still believed to hold it."""
     for former, next_ in pairwise(beliefs):
-        if next_.first.kind is Kind.ACQUIRES and former.last.time - next_.first.time > CLOCKS_DIFFER_S:
+        if _is_late(former, next_) and not _may_be_two(former, next_):
             yield former, next_
+
+
+def _may_be_two(former: Belief, next_: Belief) -> bool:
+    """Whether the late line of a former leader may be that of another process."""
+    return former.is_mixed or (former.last.log, former.last.pid) == (next_.first.log, next_.first.pid)
+
+
+def _is_late(former: Belief, next_: Belief) -> bool:
+    return next_.first.kind is Kind.ACQUIRES and former.last.time - next_.first.time > CLOCKS_DIFFER_S
 
 
 def check_lease(beliefs: Sequence[Belief], outcomes: Outcomes, audited: tuple[float, float] | None) -> None:
@@ -140,6 +168,9 @@ def _is_audited(first: Entry, last: Entry, audited: tuple[float, float] | None) 
 
 def _find_doubt(former: Belief, next_: Belief, *, is_alone: bool) -> str:
     """Say why a later line may show that a process has led for too long, if the logs do not tell whose line it is."""
+    if _is_late(former, next_) and _may_be_two(former, next_):
+        place = f"{former.last.log.path}:{former.last.line}"
+        return f"{place} may be of any of the processes in that file, whose times go back: save each pod's log apart"
     if next_.first.kind is not Kind.ACQUIRES:
         has_ended = (former.is_given_up or former.restart) and former.last.time < next_.last.time + 1
         if has_ended or former.first.kind is not Kind.ACQUIRES or next_.last.time - former.first.time <= CLOCKS_DIFFER_S:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator
+from pathlib import PurePath
 from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
@@ -12,6 +13,7 @@ from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.systems.kubernetes.logs.components.dates import complete_dates
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_ONCE_S, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.headers import Message, read_line, read_record
+from kubeproof.conformance.systems.kubernetes.logs.components.headings import Heading
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Found, Kind
 from kubeproof.conformance.systems.kubernetes.logs.components.names import name_logs
 from kubeproof.conformance.systems.kubernetes.logs.components.origins import Origin
@@ -60,19 +62,28 @@ class ComponentLogs:
     def read(self, path: str, blocks: Iterable[bytes]) -> None:
         """Read a file, whose blocks end with a line."""
         heading = Origin()
+        is_by_hand = False
         dated_line = 0
         dated: Time | None = None
         for line, record in find_records(blocks):
+            if isinstance(record, Heading):
+                # Two files may have the same heading, such as the name of their component.
+                heading = Origin(file=record.file and f"{PurePath(path).stem}/{record.file}")
+                is_by_hand = True
+                continue
             for found, time, origin in read_line(record) if isinstance(record, str) else read_record(record):
                 if found and found.pattern.kind is Kind.HEADING:
                     heading = Origin(file=found.groups["other"] or "")
+                    is_by_hand = False
                     continue
                 if time is not None:
                     dated_line = line
                     dated = time
                 elif found and found.pattern.kind in _FAILURES and line - dated_line <= NEAR_LINES:
                     time = dated
-                self._add(path, line, Message(found, time, origin.within(heading) if heading.file else origin))
+                # A line's own label says more than a heading that a person has written.
+                is_under_heading = heading.file and not (is_by_hand and origin.name)
+                self._add(path, line, Message(found, time, origin.within(heading) if is_under_heading else origin))
 
     def watch(self, path: str, chunks: Iterable[bytes], limits: Limits) -> Iterator[bytes]:
         """Pass on the chunks of an audit log. If they have ordinary lines among the events, read the file again for those."""

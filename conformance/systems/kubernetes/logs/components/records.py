@@ -10,6 +10,7 @@ from itertools import chain
 from kubeproof.conformance.run.ndjson import line_ends
 from kubeproof.conformance.systems.kubernetes.logs.components.documents import Document, Record
 from kubeproof.conformance.systems.kubernetes.logs.components.fields import Fields, decode_object, find_layout, flatten
+from kubeproof.conformance.systems.kubernetes.logs.components.headings import Heading, begins_with_heading, find_headings
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import find_keywords, has_keyword
 
 Blocks = Iterable[tuple[int, bytes]]
@@ -31,8 +32,8 @@ _WITH_ZONE = (b'time="2', b'"ts":"2', b"\n20")
 _OF_THE_RUNTIME = (b"panic: ", b"fatal error: ")
 
 
-def find_records(chunks: Iterable[bytes]) -> Iterator[Record]:
-    """Yield the records of a file, whose chunks end with a line."""
+def find_records(chunks: Iterable[bytes]) -> Iterator[Record | tuple[int, Heading]]:
+    """Yield the records and the headings of a file, whose chunks end with a line."""
     blocks = _number_lines(chunks)
     first = next(blocks, (1, b""))
     beginning = [line.rstrip() for line in first[1].lstrip().split(b"\n", BEGINNING)[:BEGINNING]]
@@ -47,7 +48,7 @@ def find_records(chunks: Iterable[bytes]) -> Iterator[Record]:
     for delimiter in ",;\t":
         if columns := _read_columns(title, delimiter):
             return _read_table(blocks, columns, delimiter)
-    return _read_lines(blocks)
+    return _read_lines(blocks, has_headings=begins_with_heading(beginning))
 
 
 def _number_lines(chunks: Iterable[bytes]) -> Iterator[tuple[int, bytes]]:
@@ -64,7 +65,7 @@ def _split_lines(blocks: Blocks) -> Iterator[tuple[int, str]]:
         yield from enumerate(block.decode(errors="replace").removesuffix("\n").split("\n"), first)
 
 
-def _read_lines(blocks: Blocks) -> Iterator[Record]:
+def _read_lines(blocks: Blocks, *, has_headings: bool) -> Iterator[Record | tuple[int, Heading]]:
     """Besides the lines with keywords, a few others are read for their times."""
     for number, block in blocks:
         begins = find_keywords(block)
@@ -72,12 +73,16 @@ def _read_lines(blocks: Blocks) -> Iterator[Record]:
             if block.startswith(_OF_THE_RUNTIME, begin):  # Go prints no time, so that of the line before counts.
                 begins.add(block.rfind(b"\n", 0, max(0, begin - len(b"\r\n\r\n"))) + 1)
         begins.update(block.rfind(b"\n", 0, at + 1) + 1 for sign in _WITH_ZONE if (at := block.find(sign)) >= 0)
+        headings = dict(find_headings(block)) if has_headings else {}
         counted = 0
-        for begin in sorted(begins):
+        for begin in sorted({*begins, *headings}):
             number += line_ends(block[counted:begin])
             counted = begin
             end = block.find(b"\n", begin)
-            yield from _read_line(number, (block[begin:] if end < 0 else block[begin:end]).rstrip())
+            if begin in headings:
+                yield number, headings[begin]
+            else:
+                yield from _read_line(number, (block[begin:] if end < 0 else block[begin:end]).rstrip())
 
 
 def _read_line(number: int, line: bytes) -> Iterator[Record]:

@@ -12,7 +12,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import PATTERNS
-from tests.conformance.systems.kubernetes.logs.collectors import COLLECTORS, TOKYO, iso
+from tests.conformance.systems.kubernetes.logs.collectors import COLLECTORS, TOKYO, iso, sections
 from tests.conformance.systems.kubernetes.logs.test_components import (
     ACQUIRES,
     ATTEMPTS,
@@ -125,6 +125,68 @@ def test_names_tell_processes_apart(tmp_path, path, name):
     assert re.match(f"{name.format('cp-a')} believes .* after {name.format('cp-b')} has", result.message)
 
 
+@pytest.mark.parametrize(
+    "heading",
+    [
+        "# {}",
+        "### Logs of pod {}\n```",
+        "{}:",
+        "--- {} ---",
+        "**{}.log**\r",
+        "$ kubectl -n kube-system logs --tail 50 pod/{} -c scheduler | grep lease",
+        "me@laptop:~$ kubectl logs -n kube-system -p {}",
+        "[root@{} ~]# journalctl -u k3s -o cat",
+        "root@{}:/# docker logs scheduler",
+        "$ ssh {} sudo journalctl -u k3s -o cat",
+        "$ cat {}/scheduler.log",
+    ],
+)
+def test_headings_name_processes(tmp_path, heading):
+    assert re.match(TWO_LEADERS, check(tmp_path, {"all": sections(heading)(rows(handover(), klog))}).message)
+
+
+@pytest.mark.parametrize(
+    ("first", "later"),
+    [("", "x509-error:"), ("# cp-a", "# later"), ("# cp-a", "# after cp-b has started"), ("# cp-a", "  k8s-app:")],
+)
+def test_other_lines_do_not_divide_a_log(tmp_path, first, later):
+    log = f"{first}\n{text([(1, ACQUIRES)])}{later}\n{text([(55, FAILS)])}"
+    assert re.match(TWO_LEADERS, check(tmp_path, {"cp-a.log": log, "cp-b.log": text([(40, ACQUIRES)])}).message)
+
+
+def test_a_label_says_more_than_a_heading(tmp_path):
+    lines = COLLECTORS["RFC 3164"](rows(handover(), klog)).splitlines()
+    log = "".join(f"# step-{number}\n{line}\n" for number, line in enumerate(lines))
+    assert re.match(TWO_LEADERS, check(tmp_path, {"all": log}).message)
+
+
+EXCERPTS = {"cp-a": [(1, ACQUIRES)], "cp-b": [(90, FAILS)], "cp-c": [(30, ACQUIRES), (50, FAILS)]}
+
+
+@pytest.mark.parametrize("heading", ["# {}", "", "the next one", "$ kubectl logs deploy/scheduler"])
+def test_excerpts_of_several_pods_are_not_joined_to_an_overlap(tmp_path, heading):
+    result = check(tmp_path, {"all": sections(heading)(rows(EXCERPTS, klog))})
+    assert result.verdict is not Verdict.VIOLATED
+    assert not [what for what in sentences(result) if "does not give up" in what]
+    if "{}" not in heading:
+        assert (result.verdict, result.message.rpartition(": ")[2]) == (Verdict.UNKNOWN, "save each pod's log apart")
+
+
+def test_two_files_with_the_same_heading_are_two_processes(tmp_path):
+    result = check(tmp_path, {f"{pod}.log": f"# kube-scheduler\n{text(own)}" for pod, own in handover().items()})
+    assert re.match(TWO_LEADERS, result.message)
+
+
+def test_pids_decide_an_overlap_within_one_log(tmp_path):
+    log = text(handover()["cp-a"]) + text(handover()["cp-b"]).replace("    1 ", "   22 ")
+    assert violated(check(tmp_path, {"all": log})) == ["one_active_leader"]
+
+
+def test_an_earlier_container_may_follow_in_the_same_file(tmp_path):
+    log = text([(60, ATTEMPTS), (200, ACQUIRES), *handover()["cp-a"]])
+    assert re.match(TWO_LEADERS, check(tmp_path, {"cp-a.log": log, "cp-b.log": text(handover()["cp-b"])}).message)
+
+
 def test_machines_that_call_themselves_alike_are_told_apart(tmp_path):
     journal = COLLECTORS["journalctl -o short-iso"]
     result = check(tmp_path, {f"{pod}.log": journal(rows({"localhost": own}, klog)) for pod, own in handover().items()})
@@ -172,6 +234,7 @@ def test_a_file_is_read_from_its_title_on(tmp_path):
         ({"a.log": text([(1, "successfully\n  acquired lease kube-system/kcm")])}, "does not name its Lease"),
         ({"a.log": text([(1, "*** became leader at term 2")])}, "does not name its member"),
         ({"a.txt": "".join(f"{iso(time)}\t{line}\n" for time, _, line in rows(handover(), klog))}, "of either process"),
+        ({"a.txt": text([(3, ACQUIRES), (1, ACQUIRES), (55, FAILS)])}, "of any of the processes"),
         ({"a.log": text([(55, FAILS)]), "b.log": text([(40, ACQUIRES)])}, "does not say since when"),
         ({f"{pod}.log": text(own) for pod, own in handover(3000).items()}, "two time zones"),
         (
