@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.systems.kubernetes.logs.components.fields import Fields, flatten
+from kubeproof.conformance.systems.kubernetes.logs.components.fields import Fields, flatten, is_attribute
 
 Record = tuple[int, str | Fields]
 """The line at which a record begins, and its text or its fields."""
@@ -81,7 +81,8 @@ class Document:
 
     def _close(self) -> Iterator[Record]:
         closed = self._open.pop()
-        is_record = not self._open or (isinstance(self._open[-1].value, list) and not _is_pair(closed.value))
+        is_field = _is_pair(closed.value) or is_attribute(closed.value)
+        is_record = not self._open or (isinstance(self._open[-1].value, list) and not is_field)
         if is_record and closed.has_keyword and len(self._open) <= DEEPEST:
             yield closed.line, self._complete(closed.value)
         elif self._open:

@@ -19,14 +19,21 @@ DEEPEST = 8
 # Names are in lower case, without punctuation, and the most telling one comes first.
 OWN_TEXTS = ("msg", "@message")
 _TEXTS = "msg message log line textpayload raw content body logs logmessage logentry syslogmessage original text"
-_TIMES = "ts tsns timestamp time t sourcerealtimetimestamp realtimetimestamp timegenerated timeunixnano date datetime eventtime"
+_TIMES = (
+    "ts tsns timestamp time t sourcerealtimetimestamp realtimetimestamp timegenerated timeunixnano observedtimeunixnano "
+    "date datetime eventtime"
+)
 _PODS = "podname pod k8spodname kubernetespodname kubepodname pods logstreamname logstream"
 _CONTAINERS = "containername container k8scontainername kubecontainername"
 _HOSTS = "hostname host nodename k8snodename computer node instance instancename instanceid resourcename machine server"
-_PROGRAMS = "syslogidentifier ident appname programname unit systemdunit componentname component category service app job"
+_PROGRAMS = (
+    "syslogidentifier ident appname programname unit systemdunit componentname component category service servicename app job"
+)
 _FILES = "filename filepath source"
 _PIDS = "pid procid"
 _NESTED = frozenset({dict, list})
+_ANY_VALUES = frozenset({"stringvalue", "intvalue", "doublevalue", "boolvalue", "kvlistvalue"})
+"""OpenTelemetry wraps each value in an object with one of these names."""
 _PUNCTUATION = re.compile(r"[^a-z0-9]")
 _TAG = re.compile(r"([\w.-]{1,64}):(\S{1,255})")
 
@@ -63,6 +70,7 @@ def flatten(record: Mapping[str, Any], prefix: str = "") -> Fields:
     fields: Fields = {}
     for name, value in record.items():
         path = f"{prefix}{name}"
+        value = _unwrap(value)
         if isinstance(value, list):
             value = _read_list(value)
         if not isinstance(value, dict):
@@ -81,8 +89,24 @@ def decode_object(text: str) -> dict[str, Any] | None:
     return value if isinstance(value, dict) else None
 
 
+def is_attribute(value: object) -> bool:
+    """Whether a value is one of a list of attributes, as OpenTelemetry has them."""
+    return isinstance(value, dict) and value.keys() == {"key", "value"} and isinstance(value["value"], dict)
+
+
+def _unwrap(value: Any) -> Any:
+    if not isinstance(value, dict) or len(value) != 1:
+        return value
+    [(name, inner)] = value.items()
+    if name.lower().replace("_", "") not in _ANY_VALUES:
+        return value
+    return inner.get("values", "") if isinstance(inner, dict) else inner
+
+
 def _read_list(values: list[Any]) -> object:
     """Return a list as one text, or as an object."""
+    if any(map(is_attribute, values)):
+        return {str(each["key"]): each["value"] for each in values if is_attribute(each)}
     if all(isinstance(each, str) for each in values):
         tags = [_TAG.fullmatch(each) for each in values]  # Datadog has `pod_name:web-1`.
         return {tag[1]: tag[2] for tag in tags if tag} if len(tags) > 1 and any(tags) else "\n".join(values)

@@ -81,7 +81,7 @@ def read_record(fields: Fields, depth: int = 0) -> list[Message]:
         if path in OWN_TEXTS and not (text.startswith("{") or KLOG.match(text)):
             return [_read_own(fields, path, time)]
         messages = [message for line in text.splitlines() for message in read_line(line, depth + 1)]
-        if len(messages) == 1 and messages[0].time is None and path.lower().endswith(("message", "msg")):
+        if len(messages) == 1 and messages[0].time is None and path.lower().endswith(("message", "msg", "body")):
             own = _read_own(fields, path, time)
             if own.found and own.found.pattern.kind is not Kind.CRASHES:  # The reason of a crash would include the fields.
                 return [own]

@@ -92,6 +92,19 @@ def log_analytics(rows):
     return {"tables": [{"columns": [{"name": name} for name in ("TimeGenerated", "Message", "PodName")], "rows": rows}]}
 
 
+def attributes(fields):
+    return [{"key": name, "value": {"stringValue": value}} for name, value in fields.items()]
+
+
+def otlp(rows, body=lambda line: {"body": {"stringValue": line}}):
+    def resource(pod, own):
+        records = [{"timeUnixNano": "0", "observedTimeUnixNano": f"{ms(t)}000000", **body(line)} for t, line in own]
+        labels = attributes({"service.name": "scheduler", "k8s.pod.name": pod})
+        return {"resource": {"attributes": labels}, "scopeLogs": [{"scope": {"name": "files"}, "logRecords": records}]}
+
+    return {"resourceLogs": [resource(pod, own) for pod, own in by_pod(rows)]}
+
+
 COLLECTORS = {
     "journalctl in French": each_line("déc. {t:%d %H:%M:%S} {pod} k3s[7]: {line}"),
     "journalctl in Japanese": each_line("{local.month:2}月 {local:%d %H:%M:%S} {pod} k3s[7]: {line}"),
@@ -151,5 +164,7 @@ COLLECTORS = {
     "Kibana": table(
         ["@timestamp", "message", "host.name"], lambda t, pod, line: [f"{t:%b %d, %Y @ %H:%M:%S}.000", line, pod], ";"
     ),
+    "OpenTelemetry": lambda rows: json.dumps(otlp(rows), indent=1),
+    "OpenTelemetry's file exporter": each_record(lambda *row: otlp([row])),
     "unknown fields": each_record(lambda _, pod, line: {"host": pod, "payload": line}),
 }

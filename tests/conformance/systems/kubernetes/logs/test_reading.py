@@ -12,7 +12,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import PATTERNS
-from tests.conformance.systems.kubernetes.logs.collectors import COLLECTORS, TOKYO, iso, sections
+from tests.conformance.systems.kubernetes.logs.collectors import COLLECTORS, TOKYO, attributes, iso, otlp, sections
 from tests.conformance.systems.kubernetes.logs.test_components import (
     ACQUIRES,
     ATTEMPTS,
@@ -100,6 +100,18 @@ def test_two_leaders_of_etcd_are_found_in_every_form(tmp_path, collector, logger
     assert re.fullmatch(
         r"\S*cp-a\S* and \S*cp-b\S* are both leader of term 4", check_file(str(tmp_path / "all"), None, Limits()).message
     )
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        lambda message, lock: {"body": {"stringValue": message}, "attributes": attributes({"lock": lock})},
+        lambda message, lock: {"body": {"kvlistValue": {"values": attributes({"msg": message, "lock": lock})}}},
+    ],
+)
+def test_opentelemetry_has_the_fields_of_a_message_apart(tmp_path, body):
+    export = otlp(rows(handover(), lambda _, line: line), lambda line: body(*split_lock(line)))
+    assert re.match(TWO_LEADERS, check(tmp_path, {"all": json.dumps(export)}).message)
 
 
 @pytest.mark.parametrize("logger", LOGGERS)
