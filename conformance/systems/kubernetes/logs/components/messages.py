@@ -104,6 +104,7 @@ FAILED = "fails"
 """The hint of a campaign that is known to have failed."""
 LOSES_EVENTS = "loses audit events, since its audit backend fails"
 
+# A keyword lacks its first letter if some versions write that as a capital, as older ones of hashicorp/raft do.
 PATTERNS = (
     _pattern(Kind.HEADING, "==> ", r"^==> (?P<other>.{1,1024}) <==$"),  # head and tail
     _pattern(Kind.HEADING, "==== START logs", r"^==== START logs for container \S+ of pod \S{1,63}/(?P<other>\S+)"),  # kubectl
@@ -120,8 +121,8 @@ PATTERNS = (
     _pattern(Kind.FORCED, "forcing restart", f"forcing restart(?:{_IDS})?"),
     _pattern(Kind.START, "newRaft ", rf"newRaft {_MEMBER} \[peers: \[[^\]]{{0,1000}}\], term: {_TERM}(?:{_STORED})?"),
     # hashicorp/raft logs no term here, but one without a configuration has none.
-    _pattern(Kind.START, "initial configuration", r"raft: [Ii]nitial configuration.{0,255}?\bindex=(?P<term>0\b)?(?P<other>.*)"),
-    _quote(Kind.PEERS, "updating configuration", r"\{Suffrage:.*"),
+    _pattern(Kind.START, "nitial configuration", r"raft: [Ii]nitial configuration.{0,255}?\bindex=(?P<term>0\b)?(?P<other>.*)"),
+    _quote(Kind.PEERS, "pdating configuration", r"\{Suffrage:.*"),
     _quote(Kind.PEERS, "pipelining replication", _PEER),
     _quote(Kind.PEERS, "equestVote RPC", _PEER),
     _pattern(Kind.CAMPAIGNS, "is starting a new election", rf"{_MEMBER} (?P<other>is starting a new election) at term"),
@@ -166,7 +167,7 @@ PATTERNS = (
     _quote(Kind.DAMAGED, "panic: ", r"page \d+: has unexpected type/flags|above high water mark|cannot free page", _BAD_DATABASE),
     _pattern(Kind.KNOWS, "raft.node: ", rf"{_MEMBER} (?:elected leader|changed leader from {_ID} to) {_OTHER} at term {_TERM}"),
     _pattern(Kind.LOSES, "raft.node: ", rf"{_MEMBER} lost leader {_OTHER} at term {_TERM}"),
-    _pattern(Kind.NO_QUORUM, "failed to contact quorum of nodes, stepping down"),
+    _pattern(Kind.NO_QUORUM, "ailed to contact quorum of nodes, stepping down"),
     _pattern(Kind.NO_QUORUM, "stepped down to follower since quorum"),
     _pattern(Kind.ENTERS, "entering ", rf"{_NODE} \S{{1,12}} {_ENTERS}"),
     _pattern(Kind.ENTERS, "entering ", rf"(?=entering .{{1,255}}?{_NODE}){_ENTERS}"),
@@ -214,7 +215,7 @@ PATTERNS = (
     _pattern(Kind.HINT, "slow fdatasync", rf"slow fdatasync(?:{_GAP} took={_DURATION})?", "syncs its disk slowly"),
     _pattern(Kind.HINT, "wal: sync duration of", rf"sync duration of {_DURATION}", "syncs its disk slowly"),
     _pattern(Kind.HINT, "database space exceeded", "", "reports that etcd's database exceeds its quota"),
-    _pattern(Kind.HINT, "eartbeat timeout reached", "", "misses its leader's heartbeats"),
+    _pattern(Kind.HINT, "eartbeat timeout ", r"eartbeat timeout (?:from \S{1,255} )?reached", "misses its leader's heartbeats"),
     _pattern(Kind.HINT, "no leader", "serving /health false; no leader|etcdserver: no leader|no leader at term", _NO_LEADER),
     _pattern(Kind.HINT, "No cluster leader", "", _NO_LEADER),
     _pattern(Kind.HINT, "repaired WAL", "", "repairs its write-ahead log, whose last write was incomplete"),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
 
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.leases import Belief
@@ -24,9 +25,23 @@ def draw_campaigns(cluster: Cluster, timeline: Timeline) -> None:
     for member, processes in cluster.members.items():
         name = cluster.name(member)
         entries = [entry for process in processes for entry in process.entries]
+        highest = max(entry.term or 0 for entry in entries)
         for lines, end in _find_campaigns(entries, won):
-            for run in split_runs(lines, PAUSE_S):
-                _draw_run(name, run, end if run[-1] is lines[-1] else None, timeline)
+            *earlier, last = split_runs(lines, PAUSE_S)
+            for run in earlier:
+                _draw_run(name, run, None, timeline, is_overtaken=False)
+            own_terms = [entry.term for entry in last if entry.term]
+            _draw_run(name, last, end, timeline, is_overtaken=max(own_terms, default=highest) < highest)
+        _draw_jumps(name, entries, won, timeline)
+
+
+def _draw_jumps(name: str, entries: Iterable[Entry], won: Collection[int], timeline: Timeline) -> None:
+    """A peer whose campaigns fail is many terms ahead, and its requests make a member of etcd follow it there."""
+    for earlier, later in pairwise(entry for entry in entries if entry.term):
+        is_jump = (later.term or 0) > (earlier.term or 0) + 1
+        if is_jump and (later.kind, later.other) == (Kind.ROLE, "follower") and later.term not in won:
+            what = f"{name} jumps from term {earlier.term} to term {later.term}, which has no leader in these logs"
+            timeline.add(name, mark_of(later, Weight.FAULT, what))
 
 
 def _find_campaigns(entries: Iterable[Entry], won: Collection[int]) -> Iterator[tuple[list[Entry], Entry | None]]:
@@ -49,10 +64,11 @@ def _has_leader(entry: Entry, first: Entry, won: Collection[int]) -> bool:
     return entry.kind in (Kind.KNOWS, Kind.WINS, Kind.ENTERS)
 
 
-def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Timeline) -> None:
+def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Timeline, *, is_overtaken: bool) -> None:
+    """A campaign that `is_overtaken` by a later term has failed."""
     # A campaign has several lines, each at most once, and an excerpt may have only some of them.
     count = max(Counter((entry.kind, entry.other) for entry in run).values())
-    has_failed = any(entry.hint == FAILED for entry in run)
+    has_failed = is_overtaken or any(entry.hint == FAILED for entry in run)
     if count < (3 if end else 2) and not (has_failed and end is None):
         return
     first = run[0]

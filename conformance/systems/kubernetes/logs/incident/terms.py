@@ -35,6 +35,18 @@ def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
         _draw_election(cluster, previous, cut_off, witness, entries[: places[witness.entry]], timeline)
         cut_off = _draw_term(cluster, witness, next_, entries[places[witness.entry] :], timeline)
         previous = witness
+    ends = [places[witness.entry] for witness in elected.values()]
+    _draw_losses(cluster, entries[: min(ends, default=0)], timeline)
+    _draw_losses(cluster, entries[max(ends, default=0) :], timeline)
+
+
+def _draw_losses(cluster: Cluster, entries: Entries, timeline: Timeline) -> None:
+    """Tell who loses its leader before the first election or after the last. Between two, the gap tells that."""
+    for member, entry in entries:
+        if entry.kind is Kind.LOSES and entry.other != member:
+            name = cluster.name(member)
+            what = f"{name} loses its leader, {cluster.name(entry.other)}, in term {entry.term}"
+            timeline.add(name, mark_of(entry, Weight.FAULT, what))
 
 
 def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:

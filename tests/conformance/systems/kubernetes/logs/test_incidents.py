@@ -68,6 +68,43 @@ def test_failed_elections_are_in_the_timeline(tmp_path):
     assert "cp-a campaigns 4 times in 6.0 s and is still without a leader" in str(saved(tmp_path, cluster(a=campaigns)).details)
 
 
+def told(result):
+    return [each["what"] for each in result.details["incident"]["sentences"]]
+
+
+def test_a_member_that_loses_its_leader_and_finds_no_other(tmp_path):
+    lines = [(40, "a became candidate at term 4"), (41, "raft.node: a lost leader b at term 4")]
+    assert told(saved(tmp_path, cluster(a=[*lines, (42, "a became follower at term 9")])))[-3:] == [
+        "cp-a campaigns and is still without a leader: no election succeeds",
+        "cp-a loses its leader, cp-b, in term 4",
+        "cp-a jumps from term 4 to term 9, which has no leader in these logs",
+    ]
+
+
+def test_a_member_that_finds_the_next_leader_has_only_the_election(tmp_path_factory):
+    lines = [(40, "a became candidate at term 4"), (41, "raft.node: a lost leader b at term 4"), *follows(42, "a", "b", 9)]
+    before = told(saved(tmp_path_factory.mktemp("logs"), cluster()))
+    *same, last = told(saved(tmp_path_factory.mktemp("logs"), cluster(a=lines, b=wins(42, "b", 9))))
+    assert (same, last.partition(",")[0]) == (before, "cp-b becomes leader of term 9")
+
+
+def test_the_older_wording_of_hashicorp_raft(tmp_path):
+    lines = [
+        (1, "Node at a:8300 [Candidate] entering Candidate state in term 2"),
+        (2, "Election won. Tally: 2"),
+        (10, "Failed to contact quorum of nodes, stepping down"),
+        (12, 'Heartbeat timeout from "b:8300" reached, starting election'),
+        (20, "Initial configuration (index=1): [{Suffrage:Voter ID:a Address:a:8300}]"),
+    ]
+    result = saved(tmp_path, {"a": lines}, lambda time, text: f"{time:%Y/%m/%d %H:%M:%S} [INFO] raft: {text}")
+    assert told(result) == [
+        "a becomes leader of term 2",
+        "a steps down: it cannot reach a quorum",
+        "a misses its leader's heartbeats",
+        "a restarts",
+    ]
+
+
 @pytest.mark.parametrize("later", [wins(90, "a", 5), wins(90, "a", 5)[1:2], wins(90, "a", 5)[2:]])
 def test_elections_after_a_temporary_etcd_count_without_the_members_start(tmp_path, later):
     restart = [(40, "Starting temporary etcd"), *FORCED, *later]
