@@ -17,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.logs.components.messages import LO
 from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import ELECTION_SAFETY, MONOTONE_TERM, ONE_VOTE, Outcomes
 from kubeproof.conformance.systems.kubernetes.logs.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.components.temporary import doubt_elections
-from kubeproof.conformance.systems.kubernetes.logs.components.unplaced import NO_TIMES, doubt_unplaced
+from kubeproof.conformance.systems.kubernetes.logs.components.unplaced import NO_TIMES, doubt_unplaced, list_concerned
 from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED
 from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, faults, leases, terms
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
@@ -121,7 +121,7 @@ def _with_components(
     logs = components.finished(max((clock.latest for clock in judge.history.clocks.all), default=0.0) or None)
     outcomes, needs = Outcomes(), dict[str, str]()
     if not logs and not found.events:
-        needs = dict.fromkeys((*NEEDS, ONE_LEADER), f"the lines have no times: {NO_TIMES}")
+        needs = dict.fromkeys(list_concerned(components.unplaced), f"the lines have no times: {NO_TIMES}")
     doubt_unplaced(components.unplaced, outcomes)
     doubt_elections(logs, outcomes)
     clusters = clusters_in(logs)

@@ -90,7 +90,7 @@ _STORED = r", commit: (?P<commit>\d{1,20}), .{0,64} lastindex: (?P<last_index>\d
 _PEER = r"\{(?:Voter|Nonvoter) [^}]{1,512}\}|\.ID=\S{1,255} \w{1,16}\.Address=\S{1,255}"
 _REASON = r"(?P<other>[^\n]{1,160})"
 _IDS = f"(?={_GAP} local-member-id={_MEMBER})(?={_GAP} cluster-id={_OTHER})"
-_KLOG_FATAL = rf"\bF[01]\d{{3}} [\d:.]{{8,18}} {{1,8}}\d{{1,10}} \S{{1,255}}\] {_REASON}"
+_KLOG_FATAL = rf"(?<![a-z])F[01]\d{{3}} [\d:.]{{8,18}} {{1,8}}\d{{1,10}} \S{{1,255}}\] {_REASON}"
 _LEVEL = r"^(?P<other>[^\n=]{{1,160}}) level={}\b"
 _DAEMON = r"(?:etcd|k3s|rke2|kube-|consul|nomad|vault)[\w-]{0,30}"
 _STATUS = r"status=(?!0/|15/|143)\d+(?:/\w+)?"

@@ -19,6 +19,7 @@ from kubeproof.conformance.systems.kubernetes.logs.components.names import name_
 from kubeproof.conformance.systems.kubernetes.logs.components.origins import Origin
 from kubeproof.conformance.systems.kubernetes.logs.components.records import find_records
 from kubeproof.conformance.systems.kubernetes.logs.components.times import Time
+from kubeproof.conformance.systems.kubernetes.logs.components.wrappers import join_wrappers
 
 BURST_S = 10.0
 """Equal hints within so many seconds of a first one are only counted."""
@@ -112,7 +113,7 @@ class ComponentLogs:
 
     def finished(self, near: float | None) -> list[Log]:
         """All logs. Times without a year get that which puts them closest to the other lines, or to `near`."""
-        logs = [log for log in self._logs.values() if log.entries]
+        logs = join_wrappers([log for log in self._logs.values() if log.entries])
         complete_dates(logs, near)
         name_logs(logs)
         for log in logs:

@@ -31,7 +31,8 @@ _MONTHS = (
 )
 _CLOCK = r"\d\d:\d\d:\d\d(?:[.,]\d{1,9})?"
 _ISO = rf"(?P<date>\d{{4}}[-/]\d\d[-/]\d\d)[T ](?P<clock>{_CLOCK})(?P<zone>Z| UTC| GMT| ?[+-]\d\d(?::?\d\d)?\b)?"
-KLOG = re.compile(rf"(?<![^\W\d])[IWEF](?P<month>\d\d)(?P<day>\d\d) (?P<clock>{_CLOCK}) {{1,8}}(?P<pid>\d{{1,10}}) ")
+KLOG = re.compile(rf"(?<![a-z])[IWEF](?P<month>\d\d)(?P<day>\d\d) (?P<clock>{_CLOCK}) {{1,8}}(?P<pid>\d{{1,10}}) ")
+"""The header of klog. A copy from a web page may have it right after the page's own time, which ends with AM or UTC."""
 STAMP = re.compile(
     # journalctl -o short-full has a weekday, and the name of a zone. etcd 3.4 starts some lines with "raft".
     rf"(?:^[^\s\d:]{{1,4}} (?=\S{{10}} \S{{8,15}} [A-Z+-])|raft)?{_ISO}(?: (?:UTC|[A-Z]{{1,3}}[A-Z]T|MSK)\b)?"

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
+from kubeproof.conformance.systems.kubernetes.logs.components.members import OF_LEASES
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import (
     DURABLE,
@@ -27,6 +28,13 @@ _PROPERTIES = {
     Kind.CORRUPT: SAME_HASH,
 }
 _LACKING = {Kind.SOME_LEASE: "does not name its Lease", Kind.SOME_TERM: "does not name its member and term"}
+
+
+def list_concerned(kinds: Collection[Kind]) -> list[str]:
+    """Return the properties of Raft, that of Leases, or all if the kinds of the messages do not tell."""
+    ids = {ONE_LEADER if kind in OF_LEASES else _PROPERTIES.get(kind) for kind in kinds} - {None}
+    of_raft = [] if ids == {ONE_LEADER} else [ELECTION_SAFETY, MONOTONE_TERM, ONE_VOTE]
+    return of_raft if ids and ONE_LEADER not in ids else [*of_raft, ONE_LEADER]
 
 
 def doubt_unplaced(unplaced: Mapping[Kind, Unplaced], outcomes: Outcomes) -> None:

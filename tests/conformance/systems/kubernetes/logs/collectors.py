@@ -124,6 +124,7 @@ COLLECTORS = {
     "grep -rn": each_line("./{pod}/scheduler.log:{n}:{line}"),
     "grep -rn -C": each_line("{pod}-1-a/scheduler.log-{n}-{line}"),
     "grep -r": each_line("eks/{pod}-1-a/messages:{line}"),
+    "a copy of a web page": each_line("{pod} {local:%m/%d/%Y %I:%M:%S %p}{line}"),
     "ts -i": each_line("Mon +0.{n}s {pod} {line}"),
     "grep -r of pods": each_line("/var/log/pods/kube-system_{pod}_0a1b/scheduler/0.log:{iso} stderr F {line}"),
     "cat -n": each_line("   {n}\t[pod/{pod}/scheduler] {line}"),

@@ -266,6 +266,27 @@ def test_other_lines_without_a_time_do_not(tmp_path, line):
     assert check(tmp_path, {"a.log": f"{line}\n"}).verdict is Verdict.HOLDS
 
 
+@pytest.mark.parametrize(
+    ("line", "expected"),
+    [(FAILS, {"one_active_leader"}), ("b became leader at term 2", {"election_safety", "monotone_term", "one_vote_per_term"})],
+)
+def test_lines_without_a_time_leave_only_their_own_properties_open(tmp_path, line, expected):
+    (tmp_path / "a.log").write_text(f"{line}\n")
+    details = check_file(str(tmp_path), None, Limits()).details
+    assert {*details["properties"], *details["not_judged"]} == expected
+
+
+@pytest.mark.parametrize(
+    ("second", "count"),
+    [("n1 run-etcd[70]", 1), ("n1 bash[70]", 1), ("n1 bash[71]", 2), ("n2 bash[70]", 2), ("n1 etcd-events[70]", 2)],
+)
+def test_a_script_with_the_pid_of_a_program_is_that_program(tmp_path, second, count):
+    lost = "tocommit(9) is out of range [lastIndex(3)]"
+    result = check(tmp_path, {"journal": f"Dec 22 18:30:50 n1 etcd[70]: {lost}\nDec 22 18:30:50 {second}: panic: {lost}\n"})
+    assert sum(" panics: " in each["what"] for each in result.details["incident"]["sentences"]) == count
+    assert len(result.details["violations"]) == count
+
+
 def test_lost_audit_events_get_a_note(tmp_path):
     lost = text([(9, "Error in audit plugin 'webhook' affecting 1 audit events: timeout")])
     result = check(tmp_path, {"api.log": f'{lost}Impacted events:\n{iso(at(8))} AUDIT: id="7" stage="ResponseComplete"\n'})
