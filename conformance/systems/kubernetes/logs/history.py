@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.logs.coverage import Coverage
 from kubeproof.conformance.systems.kubernetes.logs.facts import DELETED, REDUCED, Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, Object, described
 
+TOO_FEW_VERSIONS = "the logs have fewer than two lines with a resourceVersion"
 REMEMBERED = 20_000
 """So many earlier versions, and so many removed objects, are kept beside the latest version of each live object."""
 

@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import EL
 from kubeproof.conformance.systems.kubernetes.logs.components.reader import ComponentLogs
 from kubeproof.conformance.systems.kubernetes.logs.components.temporary import doubt_elections
 from kubeproof.conformance.systems.kubernetes.logs.components.unplaced import NO_TIMES, doubt_unplaced, list_concerned
-from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED
+from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, TOO_FEW_VERSIONS
 from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, faults, leases, terms
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
@@ -168,7 +168,10 @@ def _why_not_checked(property_: Property, judge: Judge) -> str:
     if findings.found[property_.id]:
         return ""
     why = findings.obstacles.get(property_.id) or judge.controllers.unchecked.get(property_.id)
-    return why or ("" if property_.id in findings.checked else f"it needs {property_.needs}")
+    if why or property_.id in findings.checked:
+        return why or ""
+    # One reason for all properties says more than a list of what each of them needs.
+    return TOO_FEW_VERSIONS if judge.history.count < 2 and not findings.checked else f"it needs {property_.needs}"
 
 
 def _limits_of(judge: Judge) -> Iterator[str]:

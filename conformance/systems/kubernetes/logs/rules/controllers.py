@@ -12,7 +12,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts import CONFLICT, Listing, Outcome
 from kubeproof.conformance.systems.kubernetes.logs.gaps import RecordedStore
-from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, TOO_FEW_VERSIONS, Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import resource_of, version_of
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES, SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
@@ -272,7 +272,7 @@ class Controllers(of_logs.Rule):
             why, count = tally.skipped.most_common(1)[0][0], tally.skipped.total()
             return f"{count:,} {'write' if count == 1 else 'writes'} could not be checked: {why}"
         if self.history.count < 2:
-            return "no two lines with resourceVersions"
+            return TOO_FEW_VERSIONS
         if not tally.last:
             return "no writes that it is about"
         if lacking := self._find_incomplete(tally, tally.first, tally.last):

@@ -1,9 +1,12 @@
 """Watches with selectors, streaming lists, bookmarks and silence."""
 
 import copy
+import json
 
 import pytest
 
+from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.limits import Limits
 from tests.conformance.systems.kubernetes.logs.cluster_logs import Logs, time
 from tests.conformance.systems.kubernetes.logs.edits import checked, encoded
 from tests.conformance.systems.kubernetes.logs.test_history import move_on, pod, violated, watch, with_pods
@@ -123,3 +126,11 @@ def test_a_paused_server_delays_all_its_watches():
     logs.watches = [line for line in logs.watches if line["kind"] != "EVENT" or line["stream"].startswith("a1")]
     logs.close()
     assert violated(logs) is None
+
+
+def test_a_single_event_gets_one_reason_for_all_properties(tmp_path):
+    event = {"type": "ADDED", "object": {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "a", "resourceVersion": "5"}}}
+    (tmp_path / "watch.json").write_text(f"{json.dumps(event)}\n")
+    message = check_file(str(tmp_path / "watch.json"), None, Limits()).message
+    assert message.startswith("no property was checked: the logs have fewer than two lines with a resourceVersion")
+    assert "it needs" not in message
