@@ -10,7 +10,8 @@ from typing import NamedTuple
 LONGEST = 400
 """A longer line is no heading."""
 
-_SHORT_LINE = re.compile(rb"^[^\n]{1,%d}$" % LONGEST, re.MULTILINE)
+_SHORT_LINE = re.compile(rb"^(?![IWEF]?\d{4}|\{)[^\n]{1,%d}$" % LONGEST, re.MULTILINE)
+"""Most lines that were logged begin with a date or a brace, and need no closer look."""
 _LOGGED = re.compile(r'\d\d:\d\d:\d\d|\{ ?"')
 _TITLE = re.compile(r"(?i)(?:(?:the )?logs? (?:of|from|on|for) )?(?:(?:pod|node|host)[: /] ?)?([\w./-]{1,253})(?: logs?)?")
 _DECORATION = "#*=-/[]`: \t"
