@@ -58,13 +58,17 @@ marked = $(patsubst %/conftest.py,%,$(shell grep -rlF --include='*.py' pytest.ma
 
 LONG_PARTS := $(filter $(addsuffix %,$(call marked,long)),$(PARTS))
 SHORT_PARTS := $(filter-out $(LONG_PARTS),$(PARTS))
+# They start first, so that none of them runs alone in the end.
+LONGEST_PARTS := tests/conformance/systems/kubernetes tests/test_documented_bugs.py tests/models tests/conformance/systems/raft \
+	$(addprefix tests/conformance/,conform serve explore operators nodes scenarios)
 
 test: setup  ## run the tests that need nothing but this checkout (minutes)
 	@$(FOUR_AT_A_TIME) $(SHORT_PARTS)
 
 test-long: setup  ## run the other tests, with all checks, the newest Python, the main job, and ray
 	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
-	@$(FOUR_AT_A_TIME) check $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) verify test-ray $(LONG_PARTS)
+	@$(FOUR_AT_A_TIME) $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) verify $(LONGEST_PARTS) \
+		check test-ray $(filter-out $(LONGEST_PARTS),$(LONG_PARTS))
 
 ci: test  ## run all that continuous integration does
 	@$(MAKE) --no-print-directory test-long
