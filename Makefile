@@ -58,7 +58,7 @@ marked = $(patsubst %/conftest.py,%,$(shell grep -rlF --include='*.py' pytest.ma
 
 LONG_PARTS := $(filter $(addsuffix %,$(call marked,long)),$(PARTS))
 SHORT_PARTS := $(filter-out $(LONG_PARTS),$(PARTS))
-# They start first, so that none of them runs alone in the end.
+# In this order, none of them runs alone in the end.
 LONGEST_PARTS := tests/conformance/systems/kubernetes tests/test_documented_bugs.py tests/models tests/conformance/systems/raft \
 	$(addprefix tests/conformance/,conform serve explore operators nodes scenarios)
 
