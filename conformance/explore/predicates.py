@@ -50,7 +50,7 @@ def has_result(wanted: Property, result: bool, combinations: Sequence[Sequence[L
 def is_always(wanted: Property, result: bool, columns: Sequence[Sequence[Local]]) -> bool:
     """Whether the property returns this very object for all combinations, which have one column for each position.
 
-    This is the usual case, and takes a third of the time of `has_result`. StopIteration lowers the count, too.
+    This is the usual case, and takes half the time of `has_result`. StopIteration lowers the count, too.
     """
     orders = [columns] if wanted.components is None or wanted.ascending else permutations(columns)
     return all(sum(map(is_, map(wanted.holds, *order), repeat(result))) == len(order[0]) for order in orders if order)
