@@ -168,9 +168,10 @@ def list_steps(guards: Mapping[Action, Formula], state: Structure) -> Iterator[S
 
 
 class Search:
-    """Finds a violation of each property that has a short one with few elements. Runs are searched in the order of their length.
+    """Finds a violation of each property that has a short one with few elements.
 
-    All sizes share the time, so that neither a deep bug nor one that needs many elements is starved by the other kind.
+    All sizes share the time, so that neither a deep bug nor one that needs many elements is starved by the other kind. A run is
+    a shortest one from its initial state. Another size or initial state may have a shorter one.
     """
 
     def __init__(self, spec: Specification, check_limits: Callable[[], None]) -> None:

@@ -1,6 +1,7 @@
 """Users' specifications: bugs are found, true properties are proven, and mistakes get their line."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -296,7 +297,12 @@ def test_an_election_by_quorums_is_strengthened(prove):
 
 def test_a_second_vote_elects_a_second_leader(prove):
     result = prove(VOTES.replace("forall(Node, lambda k: ~vote(n, k, t))", "~vote(n, m, t)"))["alone"]
-    assert (result.verdict, result.details["steps"]) == ("violated", 4)
+    assert result.verdict == "violated"
+    # The size of the quorums, and so the length of the run, depends on the initial state that is searched first.
+    steps = " ".join(state["step"] for state in result.details["states"])
+    votes = set(re.findall(r"cast\((\w+), (\w+), (\w+)\)", steps))
+    assert len({(voter, term) for voter, _, term in votes}) < len(votes)
+    assert steps.count("become_leader") == 2
 
 
 RING = """from kubeproof.spec import *
