@@ -1,13 +1,17 @@
 """One plan of each kind on the released components, if they are on the PATH."""
 
 import json
+import re
 import shlex
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
+
+README = Path(__file__).parents[3] / "README.md"
 
 
 def conform(component, *arguments):
@@ -33,3 +37,9 @@ def test_a_release_holds_apart_from_its_hazards(component, plan, tmp_path):
 
     replayed = conform(*shlex.split(hazard["replay"])[2:])
     assert replayed["properties"][hazard["id"]] == "violated"
+
+
+def test_the_example_of_the_readme_finds_the_deleted_claim():
+    [arguments] = re.findall(r"^kubeproof conform (.*)$", README.read_text(), re.MULTILINE)
+    result = conform(*shlex.split(arguments))
+    assert (result["verdict"], result["properties"]["claims_are_kept"]) == ("violated", "violated")
