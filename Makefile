@@ -34,9 +34,9 @@ verify: setup  ## the main job: all proofs, the shipped traces, the quick scenar
 adapters: setup  ## install third-party implementations; one that cannot be installed is left out
 	$(RUN) kubeproof adapters
 
-# Tests of the other nodes are skipped without them: CI has no time to build Rust. Exit code 2 means that one is left out.
+# The nodes that documented bugs and comparisons need. Exit code 2 means that one is left out, and its tests are skipped.
 test-adapters: setup
-	$(RUN) kubeproof adapters etcd-raft raftos pysyncobj || [ $$? = 2 ]
+	$(RUN) kubeproof adapters etcd-raft tikv-raft raftos pysyncobj || [ $$? = 2 ]
 
 explore-full: setup adapters  ## explore the big scenarios, and find every documented bug (minutes)
 	$(RUN) kubeproof explore --group full
