@@ -52,7 +52,7 @@ def judge_recordings(
     judge = Judge([*map(_rule_for, invariants)], settings)
     components = ComponentLogs()
     sources = [found for path, chunks in recordings if (found := source(path, chunks, components, limits))]
-    files = Sources(sources)
+    files = Sources(sources, components)
     try:
         if [each.reader for each in sources] == [StreamReader]:
             _follow(judge, files)

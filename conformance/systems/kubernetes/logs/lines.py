@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+import re
+from collections.abc import Callable, Collection, Sequence
 from io import BytesIO
 from typing import Any, Protocol
 
 import msgspec
+from msgspec import Raw
 
 from kubeproof.conformance.run.log_lines import views
 from kubeproof.conformance.run.ndjson import LineDecoder
@@ -17,6 +19,12 @@ from kubeproof.conformance.systems.kubernetes.logs.streams import Streams
 ERRORS = (msgspec.MsgspecError, UnicodeDecodeError, RecursionError)
 TRUNCATED = "Input data was truncated"
 """What msgspec says of a line that ends early."""
+_KLOG = re.compile(rb"[IWEF]\d{4} \d\d:\d\d:\d\d\.\d{6} {1,8}\d{1,10} [\w.-]{1,128}:\d{1,6}\] ")
+
+
+def is_of_logger(fields: Collection[str]) -> bool:
+    """Whether an object is a line of an ordinary log. Its other fields may have any names, even `type` and `object`."""
+    return "auditID" not in fields and any(name in fields for name in ("msg", "@message", "caller"))
 
 
 class Reader(Protocol):
@@ -31,13 +39,15 @@ class Reader(Protocol):
 class Lines:
     """`place` is that of the next line, and `events` counts those that are not empty.
 
+    `pass_on` gets those without an event, each with its place, since they may be of an ordinary log.
     `cut` has the places of those that are only a piece of an event, as after a crash, or where a log was cut by size. No result
     depends on where blocks end. Most lines are events as they are, so only one that cannot be decoded is looked at more closely.
     """
 
-    def __init__(self, reader: Reader, streams: Streams, place: int) -> None:
+    def __init__(self, reader: Reader, streams: Streams, place: int, pass_on: Callable[[int, bytes], None]) -> None:
         kind: Any = type(reader)
         self.reader, self._streams = reader, streams
+        self.pass_on = pass_on
         self._decode: Callable[[bytes], Any] = kind.decode
         self._is_skipped: Callable[[bytes], object] = getattr(kind, "is_skipped", b"".__eq__)
         self._explained = LineDecoder[Any]("", kind.type)
@@ -57,11 +67,13 @@ class Lines:
                 event = decode(line)
             except ERRORS:
                 event = self._decode_within(line, place)
-            if event is not None:
-                try:
-                    found += read(place, event)
-                except ERRORS as error:
-                    raise Malformed(place, str(error)) from error
+            if event is None:
+                self.pass_on(place, line)
+                continue
+            try:
+                found += read(place, event)
+            except ERRORS as error:
+                raise Malformed(place, str(error)) from error
         self.place += len(lines)
         self.events += len(lines) - lines.count(b"\n")
         return found
@@ -77,6 +89,8 @@ class Lines:
         try:
             return self._decode(text) if text else None
         except ERRORS as error:
+            if _is_ordinary(line, text):
+                return None
             if not line.endswith(b"\n") or not text.startswith(b"{") or str(error) == TRUNCATED:
                 self.note_cut(place)
                 return None
@@ -84,3 +98,13 @@ class Lines:
             return self._explained.decode_line(text, place)
         except InvalidInput as error:
             raise Malformed(place, error.args[2]) from error
+
+
+def _is_ordinary(line: bytes, text: bytes) -> bool:
+    """Whether a line, which has a text in braces, is certainly of an ordinary log."""
+    if _KLOG.match(line):
+        return b'"auditID"' not in line  # Otherwise an event was written into the middle of it.
+    try:
+        return is_of_logger(msgspec.json.decode(text, type=dict[str, Raw]))
+    except ERRORS:
+        return False

@@ -41,6 +41,8 @@ class _Summary(NamedTuple):
     lines: int
     events: int
     cut: list[int]
+    others: dict[int, bytes]
+    """The lines without an event, by their places."""
     journal: Journal
     processes: Processes
     audited: Audited
@@ -126,6 +128,8 @@ class ParallelReader:
         self._facts.renewals.adopt(summary.renewals, read)
         for place in summary.cut:
             lines.note_cut(lines.place + place)
+        for place, line in summary.others.items():
+            lines.pass_on(lines.place + place, line)
         lines.place += summary.lines
         lines.events += summary.events
 
@@ -145,14 +149,17 @@ def _summarise(spill: Spill, blocks: Iterable[bytes]) -> _Summary | None:
     facts = Sorted(Ordered("at", inf), Ordered("ended", inf), Ordered("ended", inf))
     context = Context(Clocks(), Streams(lambda *_: None), Processes(), facts.renewals, Audited())
     journal = Journal(context.clocks, context.processes)
-    lines = Lines(AuditReader(context, journal), context.streams, 0)
+    others: dict[int, bytes] = {}
+    lines = Lines(AuditReader(context, journal), context.streams, 0, others.__setitem__)
     try:
         for block in blocks:
             facts.add(lines.read(block))
     except (Malformed, InvalidInput, Incomplete):
         return None
     versioned, timed, renewals = [ordered.hand_over(spill) for ordered in facts]
-    return _Summary(lines.place, lines.events, lines.cut, journal, context.processes, context.audited, versioned, timed, renewals)
+    return _Summary(
+        lines.place, lines.events, lines.cut, others, journal, context.processes, context.audited, versioned, timed, renewals
+    )
 
 
 def _read_renumbered(spill: Spill, place: int, clock: int, actors: dict[int, int], extent: Extent) -> list[Any]:

@@ -22,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.logs.components.reader import Comp
 from kubeproof.conformance.systems.kubernetes.logs.etcd import EtcdReader
 from kubeproof.conformance.systems.kubernetes.logs.exports import Export, is_export
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact
-from kubeproof.conformance.systems.kubernetes.logs.lines import Lines
+from kubeproof.conformance.systems.kubernetes.logs.lines import Lines, is_of_logger
 from kubeproof.conformance.systems.kubernetes.logs.parallel import ParallelReader
 from kubeproof.conformance.systems.kubernetes.logs.reading import Context, Sorted
 from kubeproof.conformance.systems.kubernetes.logs.runs import RunReader, is_header
@@ -63,8 +63,8 @@ def reader_of(line: bytes) -> type[Any] | None:
         fields = msgspec.json.decode(line, type=dict[str, Raw])
     except (ValueError, RecursionError):
         return None
-    if "auditID" not in fields and not fields.keys().isdisjoint(("msg", "@message", "caller")):
-        return None  # A logger's fields may have any names: those of klog's "Event occurred" include `type` and `object`.
+    if is_of_logger(fields):
+        return None
     found = next((reader for reader, known in KINDS.items() if any(each <= fields.keys() for each in known)), None)
     return found or (ListReader if is_list(next(iter(fields.values()), Raw(b""))) else None)
 
@@ -84,8 +84,8 @@ def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits
         return None
     reader, unwrap, start = found[0]
     blocks = chain((start,), blocks)
-    if reader is AuditReader and unwrap is not iter:
-        blocks = components.watch(path, blocks, limits)
+    if unwrap is not iter:
+        blocks = _sift(path, blocks, b"auditID" if reader is AuditReader else b"{", components)
     return Source(path, unwrap(blocks), reader, is_verbatim=unwrap is iter)
 
 
@@ -114,6 +114,17 @@ def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[An
             passed += line_ends(block)
 
 
+def _sift(path: str, blocks: Iterable[bytes], sign: bytes, components: ComponentLogs) -> Iterator[bytes]:
+    """Pass on blocks that are still to lose their prefixes. Read the lines that lack the sign of events as an ordinary log."""
+    first = 1
+    for block in blocks:
+        for number, line in enumerate(block.split(b"\n"), first):
+            if line and sign not in line:
+                components.read_line(path, number, line)
+        first += line_ends(block)
+        yield block
+
+
 def _require_no_audit_event(path: str, line: int, block: bytes) -> None:
     """To skip events that no reader has taken might hide a violation. The API server's own lines have an id, but no stage."""
     stage = block.find(b"ResponseComplete")
@@ -133,7 +144,8 @@ def _reader_in(block: bytes) -> tuple[type[Any], Unwrap] | None:
 class Sources:
     """Reads files one after the other. `events` counts their lines, `remarks` says what was left out."""
 
-    def __init__(self, sources: Iterable[Source]) -> None:
+    def __init__(self, sources: Iterable[Source], components: ComponentLogs) -> None:
+        self._components = components
         order = [RunReader, *KINDS, ListReader]
         self._sources = sorted(sources, key=lambda source: order.index(source.reader))
         self.events = 0
@@ -169,10 +181,16 @@ class Sources:
         source = self._sources[number]
         return source.path, line if source.export is None else source.export.lines[line]
 
+    def _read_ordinary(self, place: int, line: bytes) -> None:
+        number, line_number = divmod(place, LINES)
+        source = self._sources[number]
+        if source.is_verbatim:  # The others were read with their prefixes or envelopes.
+            self._components.read_line(source.path, line_number, line)
+
     @contextmanager
     def _reading(self, number: int, context: Context) -> Iterator[Lines]:
         source = self._sources[number]
-        lines = Lines(source.reader(context), context.streams, number * LINES + 1)
+        lines = Lines(source.reader(context), context.streams, number * LINES + 1, self._read_ordinary)
         try:
             yield lines
         except Incomplete:

@@ -5,19 +5,22 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
 from pathlib import PurePath
 from typing import NamedTuple
 
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.components.dates import complete_dates
+from kubeproof.conformance.systems.kubernetes.logs.components.documents import Record
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_ONCE_S, Entry, Log
 from kubeproof.conformance.systems.kubernetes.logs.components.headers import Message, read_line, read_record
 from kubeproof.conformance.systems.kubernetes.logs.components.headings import Heading
 from kubeproof.conformance.systems.kubernetes.logs.components.messages import Found, Kind
 from kubeproof.conformance.systems.kubernetes.logs.components.names import name_logs
 from kubeproof.conformance.systems.kubernetes.logs.components.origins import Origin
-from kubeproof.conformance.systems.kubernetes.logs.components.records import find_records
+from kubeproof.conformance.systems.kubernetes.logs.components.records import BEGINNING, find_records, read_lines
 from kubeproof.conformance.systems.kubernetes.logs.components.times import Time
 from kubeproof.conformance.systems.kubernetes.logs.components.wrappers import join_wrappers
 
@@ -42,6 +45,17 @@ class Unplaced(NamedTuple):
     has_time: bool
 
 
+@dataclass(slots=True)
+class _File:
+    """What the lines of a file have said about those that follow: the last heading, and the last time with its line."""
+
+    heading: Origin = field(default_factory=Origin)
+    is_by_hand: bool = False
+    has_headings: bool = False
+    dated: Time | None = None
+    dated_line: int = 0
+
+
 def has_entries(block: bytes) -> bool:
     """Whether some lines have a message about leaders."""
     logs = ComponentLogs()
@@ -59,42 +73,51 @@ class ComponentLogs:
         self.unplaced: dict[Kind, Unplaced] = {}
         """The first skipped message of each kind."""
         self._logs: dict[tuple[str, str, str], Log] = {}
+        self._files: dict[str, _File] = {}
 
     def read(self, path: str, blocks: Iterable[bytes]) -> None:
         """Read a file, whose blocks end with a line."""
-        heading = Origin()
-        is_by_hand = False
-        dated_line = 0
-        dated: Time | None = None
-        for line, record in find_records(blocks):
-            if isinstance(record, Heading):
-                # Two files may have the same heading, such as the name of their component.
-                heading = Origin(file=record.file and f"{PurePath(path).stem}/{record.file}")
-                is_by_hand = True
-                continue
-            for found, time, origin in read_line(record) if isinstance(record, str) else read_record(record):
-                if found and found.pattern.kind is Kind.HEADING:
-                    heading = Origin(file=found.groups["other"] or "")
-                    is_by_hand = False
-                    continue
-                if time is not None:
-                    dated_line = line
-                    dated = time
-                elif found and found.pattern.kind in _FAILURES and line - dated_line <= NEAR_LINES:
-                    time = dated
-                # A line's own label says more than a heading that a person has written.
-                is_under_heading = heading.file and not (is_by_hand and origin.name)
-                self._add(path, line, Message(found, time, origin.within(heading) if is_under_heading else origin))
+        self._files[path] = _File()
+        self._take(path, find_records(blocks))
+
+    def read_line(self, path: str, number: int, line: bytes) -> None:
+        """Read a further line of a file. It stands among the events of an audit log or a watch."""
+        has_headings = self._files[path].has_headings or number <= BEGINNING
+        self._take(path, read_lines([(number, line)], has_headings=has_headings))
 
     def watch(self, path: str, chunks: Iterable[bytes], limits: Limits) -> Iterator[bytes]:
-        """Pass on the chunks of an audit log. If they have ordinary lines among the events, read the file again for those."""
+        """Pass on the chunks of an export of audit events. If it also has ordinary lines, read the file again for those."""
         is_mixed = False
         for chunk in chunks:
             is_mixed = is_mixed or _has_ordinary_line(chunk)
             yield chunk
-        if is_mixed and path != "-" and os.path.isfile(path):
-            self._logs = {key: log for key, log in self._logs.items() if log.path != path}
-            self.read(path, read_blocks(path, limits))
+        if not is_mixed:
+            return
+        if path == "-" or not os.path.isfile(path):
+            raise InvalidInput(path, None, "expected a file: an export of both audit events and other logs is read twice")
+        self.read(path, read_blocks(path, limits))
+
+    def _take(self, path: str, records: Iterable[Record | tuple[int, Heading]]) -> None:
+        file = self._files[path]
+        for line, record in records:
+            if isinstance(record, Heading):
+                # Two files may have the same heading, such as the name of their component.
+                file.heading = Origin(file=record.file and f"{PurePath(path).stem}/{record.file}")
+                file.has_headings = file.is_by_hand = True
+                continue
+            for found, time, origin in read_line(record) if isinstance(record, str) else read_record(record):
+                if found and found.pattern.kind is Kind.HEADING:
+                    file.heading = Origin(file=found.groups["other"] or "")
+                    file.is_by_hand = False
+                    continue
+                if time is not None:
+                    file.dated_line = line
+                    file.dated = time
+                elif found and found.pattern.kind in _FAILURES and line - file.dated_line <= NEAR_LINES:
+                    time = file.dated
+                # A line's own label says more than a heading that a person has written.
+                is_under_heading = file.heading.file and not (file.is_by_hand and origin.name)
+                self._add(path, line, Message(found, time, origin.within(file.heading) if is_under_heading else origin))
 
     def _add(self, path: str, line: int, message: Message) -> None:
         found, time, origin = message

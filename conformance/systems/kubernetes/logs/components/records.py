@@ -48,7 +48,7 @@ def find_records(chunks: Iterable[bytes]) -> Iterator[Record | tuple[int, Headin
     for delimiter in ",;\t":
         if columns := _read_columns(title, delimiter):
             return _read_table(blocks, columns, delimiter)
-    return _read_lines(blocks, has_headings=begins_with_heading(beginning))
+    return read_lines(blocks, has_headings=begins_with_heading(beginning))
 
 
 def _number_lines(chunks: Iterable[bytes]) -> Iterator[tuple[int, bytes]]:
@@ -65,8 +65,8 @@ def _split_lines(blocks: Blocks) -> Iterator[tuple[int, str]]:
         yield from enumerate(block.decode(errors="replace").removesuffix("\n").split("\n"), first)
 
 
-def _read_lines(blocks: Blocks, *, has_headings: bool) -> Iterator[Record | tuple[int, Heading]]:
-    """Besides the lines with keywords, a few others are read for their times."""
+def read_lines(blocks: Blocks, *, has_headings: bool) -> Iterator[Record | tuple[int, Heading]]:
+    """Yield the lines with keywords, and a few others for their times."""
     for number, block in blocks:
         begins = find_keywords(block)
         for begin in [*begins]:
