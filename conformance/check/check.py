@@ -28,7 +28,7 @@ from kubeproof.conformance.run.format import (
 )
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.log_lines import views
-from kubeproof.conformance.run.ndjson import line_ends, text_blocks, whole_lines
+from kubeproof.conformance.run.ndjson import line_ends, read_blocks, text_blocks, whole_lines
 from kubeproof.conformance.run.properties import judged_as, substantiated
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
@@ -310,7 +310,7 @@ def _recognise_folder(path: str, format_: str | None, limits: Limits) -> FolderF
 
 
 def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format | WholeFormat, bytes, Iterator[bytes]]:
-    """Find the format that recognises a line. Returns it with that line and the unwrapped lines; those before it are empty."""
+    """Find the format that recognises a line. Return it with that line, and with the text or the unwrapped events."""
     rows = [row for row in formats() if isinstance(row, Format) and format_ in (None, row.name)]
     whole = [row for row in formats() if isinstance(row, WholeFormat) and format_ in (None, row.name)]
     chunks = text_blocks(path, limits)
@@ -319,28 +319,37 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
         return found, b"", chain((start,), chunks)
     blocks, first, passed = whole_lines(chain((start,), chunks), path, limits), b"", 0
     fallback: WholeFormat | None = None
-    kept: list[bytes] = []
+    kept = bytearray()
+    omitted = fallback_at = 0
+
+    def rewind() -> Iterator[bytes]:
+        """The beginning tells the form of a log, such as the columns of CSV. A pipe loses it if no format accepts it soon."""
+        if omitted and path != "-" and Path(path).is_file():
+            return read_blocks(path, limits)
+        return chain((b"\n" * omitted + kept,), blocks)
+
     for block in blocks:
         first = first or block.lstrip()[:_LONGEST_BEGINNING]
+        if fallback is None and len(kept) >= _BEFORE_FALLBACK:
+            kept.clear()
+            omitted = passed
+        kept += block
         for line in block.split(b"\n"):
             for each in whole:
                 if each.recognises(line):
-                    return each, line, chain((b"\n" * passed + block,), blocks)
+                    return each, line, rewind()
             for text, unwrap in views(line):
                 for row in rows:
                     if row.recognises(text):
                         return row, text, unwrap(chain((b"\n" * passed + block,), blocks))
-        if fallback is None and (fallback := next((each for each in whole if each.accepts(block)), None)):
-            kept.append(b"\n" * passed)
-        if fallback is not None:
-            kept.append(block)
-            if sum(map(len, kept[1:])) >= _BEFORE_FALLBACK:
-                break
+        if fallback is None:
+            fallback = next((each for each in whole if each.accepts(block)), None)
+            fallback_at = len(kept) - len(block)
+        if fallback is not None and len(kept) - fallback_at >= _BEFORE_FALLBACK:
+            break
         passed += line_ends(block)
-    if fallback is not None and kept[0] and path != "-" and Path(path).is_file():
-        return fallback, b"", text_blocks(path, limits)  # The beginning tells the form of a log, such as the columns of CSV.
     if fallback is not None:
-        return fallback, b"", chain((b"".join(kept),), blocks)
+        return fallback, b"", rewind()
     if not first:
         raise InvalidInput(path, 1, "expected a trace or a log, got an empty file")
     raise _unknown(path, rows, whole, first)

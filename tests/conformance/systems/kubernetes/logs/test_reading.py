@@ -307,6 +307,52 @@ def test_lines_among_audit_events_are_read(tmp_path, collector):
     assert result.details["properties"]["cas_no_lost_update"] == "holds"
 
 
+def paste(parts, *, has_headings=False):
+    return "".join(f"### {name}\n" * has_headings + part for name, part in parts.items())
+
+
+AUDIT = "".join(f"{json.dumps(event)}\n" for event in SOUND)
+QUOTES = klog(at(3), 'Failed to update lock: {"kind":"Status","code":500}') + "\n"
+WITH_PIDS = "".join(
+    re.sub(r" +\d+ (?=\S+\.go)", f" {pid} ", text(own)) for pid, own in zip((11, 22), handover().values(), strict=True)
+)
+MIXED = {
+    "after": AUDIT + WITH_PIDS,
+    "before": WITH_PIDS + AUDIT,
+    "long before": WITH_PIDS + "other text\n" * 30_000 + AUDIT,
+    "with an object": AUDIT + QUOTES + WITH_PIDS,
+    "prefixed": "".join(f"{iso(at(0))} stdout F {line}" for line in AUDIT.splitlines(keepends=True)) + WITH_PIDS,
+    "JSON": paste({"audit.log": AUDIT} | {pod: text(own, klog_json) for pod, own in handover().items()}, has_headings=True),
+    "around": paste(
+        {"cp-a": "other text\n" * 30_000 + text(handover()["cp-a"]), "audit.log": AUDIT, "cp-b": text(handover()["cp-b"])},
+        has_headings=True,
+    ),
+}
+
+
+@pytest.mark.parametrize("content", MIXED.values(), ids=MIXED)
+@pytest.mark.parametrize("is_piped", [False, True])
+def test_lines_pasted_to_an_audit_log_are_read(tmp_path, monkeypatch, content, is_piped):
+    (tmp_path / "all").write_text(content)
+    with open(tmp_path / "all") as file:
+        monkeypatch.setattr("sys.stdin", file)
+        result = check_file("-" if is_piped else file.name, None, Limits())
+    assert "believes that it holds Lease kube-system/kcm for at least 15.0 s after" in result.message
+    assert result.details["properties"]["cas_no_lost_update"] == "holds"
+    lines = content.splitlines()
+    assert all("lease" in lines[each["line"] - 1] for each in result.details["violations"][0]["evidence"])
+
+
+def test_an_export_with_other_logs_is_not_read_by_half(tmp_path, monkeypatch):
+    events = [(at(0), "audit", json.dumps(event)) for event in SOUND]
+    (tmp_path / "all").write_text(COLLECTORS["AKS"]([*events, *rows(handover(), klog)]))
+    with open(tmp_path / "all") as file:
+        monkeypatch.setattr("sys.stdin", file)
+        result = check_file("-", None, Limits())
+    assert result.verdict is Verdict.INVALID
+    assert "expected a file" in result.message
+
+
 def test_the_folders_of_the_recipe_for_aks(tmp_path):
     blob = "{}/resourceId=/SUBSCRIPTIONS/0/MANAGEDCLUSTERS/X/y=2025/m=12/d=22/h=18/m=00/PT1H.json"
     logs = {"kube-audit": [(at(0), "api", json.dumps(event)) for event in SOUND], "kube-scheduler": rows(handover(), klog)}
