@@ -20,17 +20,17 @@ from kubeproof.models.logic.structures import Structure
 
 def empty_parts(spec: Specification, limit_s: float) -> Iterator[str]:
     """Yield "initially" or the name of an action if it contradicts the invariants and axioms. Raises TimeoutError."""
-    remaining = {"initially", *spec.actions}
+    remaining = ["initially", *spec.actions]
     for sizes in spec.universes:
         grounding = Grounding(spec, sizes)
         for axiom in spec.axioms.values():
             grounding.assume(grounding.formula(axiom.formula))
         for each in spec.invariants():
             grounding.assume(grounding.formula(each.formula()))
-        remaining -= {name for name in remaining if _happens(spec, grounding, name, limit_s)}
+        remaining = [name for name in remaining if not _happens(spec, grounding, name, limit_s)]
         if not remaining:
             return
-    yield from (name for name in ("initially", *spec.actions) if name in remaining)
+    yield from remaining
 
 
 def _happens(spec: Specification, grounding: Grounding, name: str, limit_s: float) -> bool:
