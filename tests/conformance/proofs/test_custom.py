@@ -2,7 +2,9 @@
 
 import json
 import re
+from itertools import count
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,6 +12,7 @@ import kubeproof
 from kubeproof.conformance.proofs import custom
 from kubeproof.conformance.proofs.work import How
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.models.logic import reachable
 from tests import commands
 
 HEAD = """from kubeproof.spec import *
@@ -102,6 +105,12 @@ live.stop("submit")
 live.fair("work", each="n")
 live.settles("done", "All is done.", ~exists(Node, a), rank=[those(Node, a)], helpful={"work": lambda n: a(n)})
 """
+
+
+@pytest.fixture(autouse=True)
+def _clock_counts_its_readings(monkeypatch):
+    """Processor time decides which search has the next turn, and so which run or which invariants are found."""
+    monkeypatch.setattr(reachable, "time", SimpleNamespace(process_time=count(0, 0.004).__next__))
 
 
 @pytest.fixture
