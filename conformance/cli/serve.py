@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 COMPONENTS = "kube-scheduler", "kube-controller-manager", "cloud-controller-manager"
 OF_ETCD = "cert_file", "key_file", "trusted_ca_file", "client_cert_auth", "allow_unauthenticated"
 MEANINGS = {
-    "--etcd": {"etcd", "masters", "chaos", "seed", "address", "port", "out", "bugs", *OF_ETCD},
+    "--etcd": {"etcd", "masters", "chaos", "seed", "address", "port", "out", "keep_values", "bugs", *OF_ETCD},
     "--masters": {
         "masters",
         "nodes",
@@ -46,6 +46,7 @@ MEANINGS = {
         "port",
         "kubeconfig",
         "out",
+        "keep_values",
         "bugs",
         "authorization",
     },
@@ -137,7 +138,8 @@ class _Serve(click.Command):
 )
 @click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="The port to listen on. Default: a free one.")
 @click.option("--data", metavar="DIR", help="Keep the objects in this folder. Default: in memory.")
-@click.option("--out", metavar="RUN", help="Record all requests and responses, with secrets, as a Run.")
+@click.option("--out", metavar="RUN", help="Record all requests and responses as a Run.")
+@click.option("--keep-values", is_flag=True, help="With --out: do not hide the values of env, arguments and Secrets.")
 @click.option("--scheduler-config", "config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
 @click.option("--scheduler-plugins", "plugins", metavar="FILE.py", help="Custom plugins.")
 @click.option("--masters", type=click.IntRange(1, 9), metavar="N", help="Run N control-plane nodes. With --etcd: N members.")
@@ -171,6 +173,7 @@ def serve(
     port: int,
     data: str | None,
     out: str | None,
+    keep_values: bool,
     config: str | None,
     plugins: str | None,
     masters: int | None,
@@ -204,6 +207,8 @@ def serve(
         raise click.UsageError("--data has no meaning with a command, whose Run must start with an empty cluster")
     if command and out and (out == "-" or (Path(out).exists() and not Path(out).is_file())):
         raise click.UsageError("--out must be a regular file with a command, since the Run is checked afterwards")
+    if keep_values and not out:
+        raise click.UsageError("--keep-values needs --out")
     if rules and api_only:
         raise click.UsageError("--image has no meaning with --api-only")
     authorization = authorization or ("RBAC" if command else "AlwaysAllow")
@@ -217,9 +222,10 @@ def serve(
         from kubeproof.conformance.serve.etcd.tls import read_tls
 
         tls = read_tls(cert_file, key_file, trusted_ca_file, client_cert_auth=client_cert_auth)
-        return _serve_etcd(plan, address, port, out, bugs, tls, allow_unauthenticated)
+        return _serve_etcd(plan, address, port, out, bugs, tls, allow_unauthenticated, keep_values)
+    concealed_out, complete_out = (None, out) if keep_values else (out, None)
     if plan:
-        _serve_masters(plan, without, address, port, kubeconfig, out, authorization)
+        _serve_masters(plan, without, address, port, kubeconfig, concealed_out, complete_out, authorization)
         return 0
     with _extra_needed(), without_collector():
         from kubeproof.conformance.schedule.configuration import configured
@@ -234,7 +240,7 @@ def serve(
         click.echo(f"{url} is ready: kubectl --kubeconfig {printable(str(config))} get namespaces")
 
     with configured(config, plugins, Limits()) as configuration:
-        options = server.Options(address, port, kubeconfig, data, out, authorization=authorization)
+        options = server.Options(address, port, kubeconfig, data, concealed_out, complete_out, authorization=authorization)
         options = options._replace(manifests=read_manifests(manifests), webhooks=Destinations.parse(services, networks))
         if not api_only:
             control_plane = partial(components.control_plane, nodes, Random(), configuration, without, rules=rules)
@@ -266,7 +272,8 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
     from kubeproof.conformance.serve.command import run_command
 
     with ended_by_signals(), TemporaryDirectory(prefix="kubeproof-") as folder:
-        with running(options, Path(options.out or Path(folder, "run.ndjson"))) as cluster:
+        complete = Path(options.complete_out or Path(folder, "run.ndjson"))
+        with running(options, complete) as cluster:
             inherited = {name: value for name, value in os.environ.items() if name not in IN_CLUSTER}
             ended = run_command(command, inherited | cluster.environment)
         if ended.was_interrupted:
@@ -275,8 +282,13 @@ def _serve_command(options: Options, command: Sequence[str]) -> int:
             click.echo("kubeproof serve: the command has sent no request, so there is no Run to check", err=True)
             return ended.code
         result = check_file(str(cluster.run), None, Limits())
+        if result.verdict is Verdict.UNKNOWN and cluster.run != complete:
+            click.echo(f"kubeproof serve: {printable(str(cluster.run))} needs its hidden values to be checked again", err=True)
+            result = check_file(str(complete), None, Limits())
+        if Path(result.subject).is_relative_to(folder):
+            result = replace(result, subject="the recorded Run")
     if not (ended.code and result.verdict is Verdict.HOLDS):  # that verdict is about the server, and would read as a pass
-        click.echo("\n".join(check_lines(result if options.out else replace(result, subject="the recorded Run"))), err=True)
+        click.echo("\n".join(check_lines(result)), err=True)
     if ended.code:
         click.echo(f"kubeproof serve: the command has failed with exit code {ended.code}", err=True)
     return ended.code or exit_code([result.verdict])
@@ -288,7 +300,8 @@ def _serve_masters(
     address: str,
     port: int,
     kubeconfig: str | None,
-    out: str | None,
+    concealed_out: str | None,
+    complete_out: str | None,
     authorization: Authorization,
 ) -> None:
     """Serve a cluster with several masters."""
@@ -299,7 +312,7 @@ def _serve_masters(
         command = f"kubectl --kubeconfig {printable(str(config))} --context {[*urls][-1]} get nodes"
         click.echo(f"{' '.join(urls.values())} are ready: {command}")
 
-    masters.serve(masters.Options(plan, without, address, port, kubeconfig, out, authorization), ready)
+    masters.serve(masters.Options(plan, without, address, port, kubeconfig, concealed_out, complete_out, authorization), ready)
 
 
 def _serve_etcd(
@@ -310,6 +323,7 @@ def _serve_etcd(
     bugs: tuple[str, ...],
     tls: Tls | None,
     allows_unauthenticated: bool,
+    keeps_values: bool,
 ) -> int:
     """Serve the store. The exit code is 1 if it panics."""
     with _extra_needed():
@@ -320,7 +334,7 @@ def _serve_etcd(
         files = "" if tls is None else " --cacert FILE" if tls.trusted is None else " --cacert FILE --cert FILE --key FILE"
         click.echo(f"{' '.join(urls)} {verb} ready: etcdctl --endpoints {','.join(urls)}{files} endpoint status")
 
-    panic = server.serve(server.Options(address, port, out, bugs, plan, tls, allows_unauthenticated), ready)
+    panic = server.serve(server.Options(address, port, out, bugs, plan, tls, allows_unauthenticated, keeps_values), ready)
     if panic:
         click.echo(f"kubeproof serve: the store has panicked: {printable(panic)}", err=True)
     return 1 if panic else 0

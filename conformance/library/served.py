@@ -6,12 +6,13 @@ import os
 import tempfile
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.library.functions import check
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.serve import NODES_MAX
 
 if TYPE_CHECKING:
@@ -51,13 +52,18 @@ def serve(
     except ValueError as error:
         raise InvalidInput("images", None, str(error)) from None
     options = Options(
-        components=lambda root_ca: control_plane(nodes, Random(), root_ca=root_ca, rules=rules),
+        out=None if out is None else os.fspath(out),
+        components=partial(control_plane, nodes, Random(), rules=rules),
         authorization=authorization,
         webhooks=Destinations.parse([services] if isinstance(services, str) else [*services], ()),
         stand_in=StandIn(rules),
         manifests=read_manifests([os.fspath(each) for each in apply]),
     )
     with tempfile.TemporaryDirectory(prefix="kubeproof-") as folder:
-        with running(options, Path(out or Path(folder, "run.ndjson"))) as cluster:
+        complete = Path(folder, "run.ndjson")
+        with running(options, complete) as cluster:
             yield cluster
-        check(cluster.run).require()
+        checked = check(cluster.run)
+        if checked.verdict is Verdict.UNKNOWN and cluster.run != complete:
+            checked = check(complete)
+        checked.require()

@@ -34,16 +34,19 @@ class Cluster(NamedTuple):
 
 
 @contextmanager
-def running(options: Options, run_file: Path) -> Iterator[Cluster]:
-    """Serve during a block, and record a Run. Raises InvalidInput, also at the end if the server has failed meanwhile."""
+def running(options: Options, complete: Path) -> Iterator[Cluster]:
+    """Serve during a block, and record a Run. Raises InvalidInput, also at the end if the server has failed meanwhile.
+
+    The file `complete` gets the Run with all values. Its verdict counts if that of `out` is `unknown` for lack of them.
+    """
     stop, ready = Event(), Future[Cluster]()
 
     def on_ready(url: str, kubeconfig: Path) -> None:
-        ready.set_result(Cluster(url, kubeconfig.absolute(), run_file))
+        ready.set_result(Cluster(url, kubeconfig.absolute(), Path(options.out or complete)))
 
     with ThreadPoolExecutor(1, "kubeproof-serve") as thread:
         try:
-            server = thread.submit(run, options._replace(out=str(run_file)), on_ready, stop)
+            server = thread.submit(run, options._replace(complete_out=str(complete)), on_ready, stop)
             either: list[Future[Any]] = [server, ready]
             wait(either, return_when=FIRST_COMPLETED)
             if not ready.done():

@@ -15,6 +15,7 @@ from kubeproof.impl.client.process import Start
 from kubeproof.impl.cloud import Cloud
 from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.controllers import DEFAULT as CONTROLLER_OPTIONS
+from kubeproof.impl.controllers.template_hash import Hashed, keep
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.node.machine import Machine
 from kubeproof.impl.node.stand_in import Rule, StandIn
@@ -31,6 +32,7 @@ def control_plane(
     root_ca: str = CONTROLLER_OPTIONS.root_ca,
     rules: Sequence[Rule] = (),
     *,
+    hashed: Hashed = keep,
     is_reversed: bool = False,
     cloud: Cloud | None = None,
 ) -> tuple[Start, ...]:
@@ -43,7 +45,7 @@ def control_plane(
     found = machines(nodes) if isinstance(nodes, int) else nodes
     for machine in found:
         machine.behaviours, machine.writes_events = StandIn(rules).behaviour, True
-    options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo)
+    options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo, hashed=hashed)
     cloud = cloud or cloud_of(found)
     masters = master(
         cloud, random.choice, configuration, options=options, is_complete=True, is_reversed=is_reversed, without=without

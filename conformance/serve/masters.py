@@ -20,7 +20,7 @@ from kubeproof.conformance.serve.credentials import certificate, write_certifica
 from kubeproof.conformance.serve.https import TlsFiles, listen, serve_https, url_of
 from kubeproof.conformance.serve.pace import Pace, note_fault
 from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS
-from kubeproof.conformance.serve.run_file import open_run, rejected
+from kubeproof.conformance.serve.run_file import open_runs, rejected
 from kubeproof.conformance.systems.kubernetes.simulation.live import ELECTED_MS, Live, LiveCluster
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.impl.apiserver.access import Authorization, digest
@@ -31,7 +31,7 @@ from kubeproof.impl.control_plane.connection import RemoteWatch
 
 
 class Options(NamedTuple):
-    """`port` is that of the first master; 0 is any free one. Without `out` nothing is recorded.
+    """`port` is that of the first master; 0 is any free one. `out` and `complete_out` are as in server.py.
 
     `without` are components that run elsewhere, by the names of their leases.
     """
@@ -42,6 +42,7 @@ class Options(NamedTuple):
     port: int = 0
     kubeconfig: str | None = None
     out: str | None = None
+    complete_out: str | None = None
     authorization: Authorization = "AlwaysAllow"
 
 
@@ -123,11 +124,11 @@ def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) ->
         numbers = range(options.plan.masters)
         listeners = [stack.enter_context(listen(options.address, options.port and options.port + number)) for number in numbers]
         begin_s = round(time.time() - ELECTED_MS / 1000, 3)
-        file = stack.enter_context(open_run(options.out))
+        file, hashed = stack.enter_context(open_runs(options.out, options.complete_out))
         token_key = token_hex(32)  # one from the seed would be that of every other server with this seed
         token = token_urlsafe(32)
         live = Live(begin_s, options.without, token_key, options.authorization, digest(token))
-        cluster = LiveCluster(options.plan, live, file, note_fault)
+        cluster = LiveCluster(options.plan, live, file, note_fault, hashed)
         cluster.world.run(ELECTED_MS)
         urls = {f"cp-{number}": url_of(listener) for number, listener in enumerate(listeners, 1)}
         identity = certificate(options.address, datetime.now(UTC))

@@ -1,4 +1,4 @@
-"""The file of `--out`. It has the Secrets of this cluster, so only its owner may read it, and no credentials of others."""
+"""The file of `--out`. It may have tokens and Secrets of this cluster, so only its owner may read it. It has none of others."""
 
 from __future__ import annotations
 
@@ -6,11 +6,15 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from io import FileIO
+from typing import NamedTuple
 
 from kubeproof.conformance.record.output import is_standard_output, open_named
+from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.serve.concealing.lines import ConcealedRun
 from kubeproof.conformance.serve.private_files import make_private
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.controllers.template_hash import Hashed, keep
 
 UNUSED_CREDENTIALS = ("cookie", "proxy-authorization", "sec-websocket-protocol")
 """Headers that the server does not read, and in which clients send credentials."""
@@ -34,6 +38,18 @@ class RunFile:
         raise self.failure
 
 
+class Both(NamedTuple):
+    """Takes the lines of a Run for two files."""
+
+    one: LineSink
+    other: LineSink
+
+    def write(self, line: bytearray, /) -> None:
+        """Append to both."""
+        self.one.write(line)
+        self.other.write(line)
+
+
 @contextmanager
 def open_run(path: str | None) -> Iterator[RunFile | None]:
     """Open the file, if there is a path. Raises InvalidInput, also at the end if a line could not be written."""
@@ -52,6 +68,20 @@ def open_run(path: str | None) -> Iterator[RunFile | None]:
         yield run
     if run.failure:
         raise run.failure
+
+
+@contextmanager
+def open_runs(path: str | None, complete_path: str | None) -> Iterator[tuple[LineSink | None, Hashed]]:
+    """Open the files for the Run of a cluster without its confidential values, and with them. Raises InvalidInput.
+
+    It also yields what the controllers are to hash, so that the names of ReplicaSets do not tell the hidden values.
+    """
+    with open_run(path) as file, open_run(complete_path) as complete:
+        if file is None:
+            yield complete, keep
+        else:
+            concealed = ConcealedRun(file)
+            yield (Both(concealed, complete) if complete else concealed), concealed.values.conceal
 
 
 def rejected(request: Request) -> Request:

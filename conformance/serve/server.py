@@ -27,7 +27,7 @@ from kubeproof.conformance.serve.manifests import Manifest, apply
 from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.conformance.serve.pod_streams import PodStreams
 from kubeproof.conformance.serve.recording import Recording
-from kubeproof.conformance.serve.run_file import open_run
+from kubeproof.conformance.serve.run_file import open_runs
 from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_events
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import Access, Authorization, digest
@@ -41,10 +41,11 @@ SEED_BITS = 53
 
 
 class Options(NamedTuple):
-    """`port` 0 is any free one. Without `data` the store is in memory; without `out` nothing is recorded.
+    """`port` 0 is any free one. Without `data` the store is in memory.
 
-    `components` returns what runs beside the API server, given the certificate that clients verify. `stand_in` responds to
-    `logs` and `exec`. `manifests` are applied before the server is ready.
+    `out` is the file for a Run without confidential values, and `complete_out` for one with them. `components` returns what
+    runs beside the API server, given `root_ca` and `hashed` (components.py). `stand_in` responds to `logs` and `exec`.
+    `manifests` are applied before the server is ready.
     """
 
     address: str = "127.0.0.1"
@@ -52,7 +53,8 @@ class Options(NamedTuple):
     kubeconfig: str | None = None
     data: str | None = None
     out: str | None = None
-    components: Callable[[str], Iterable[Start]] = lambda _: ()
+    complete_out: str | None = None
+    components: Callable[..., Iterable[Start]] = lambda **_: ()
     authorization: Authorization = "AlwaysAllow"
     stand_in: StandIn | None = None
     manifests: Sequence[Manifest] = ()
@@ -75,7 +77,7 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
             stack.callback(journal.close)
         store = journal.store if journal else Server.alone()
         clock, seed = Clock(present), randbits(SEED_BITS)
-        output = stack.enter_context(open_run(options.out))
+        output, hashed = stack.enter_context(open_runs(options.out, options.complete_out))
         token = token_urlsafe(32)
         access = Access(options.authorization, digest(token))
         start = run_events.Options(seed=seed, time=clock.time, revision=store.store.revision, **access._asdict())
@@ -89,8 +91,8 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         kubeconfig = Path(options.kubeconfig or folder / "kubeconfig")
         write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token)
 
-        starts = [partial(Pausing, each, handler) for each in options.components(identity.certificate.decode())]
-        components = Components(starts, handler, time.time)
+        starts = options.components(root_ca=identity.certificate.decode(), hashed=hashed)
+        components = Components([partial(Pausing, each, handler) for each in starts], handler, time.time)
         components.converge(syncs=True)
         for manifest in options.manifests:
             apply(manifest, lambda request: handler.handle(request)[1])

@@ -21,6 +21,7 @@ from kubeproof.impl.control_plane.port import Port
 from kubeproof.impl.control_plane.program import Component, Elected
 from kubeproof.impl.control_plane.store_port import StorePort
 from kubeproof.impl.controllers import DEFAULT as CONTROLLERS
+from kubeproof.impl.controllers.template_hash import Hashed, keep
 from kubeproof.impl.election import Options as ElectionOptions
 from kubeproof.impl.etcd.alarms import QUOTA_BYTES
 from kubeproof.impl.etcd.member import MemberOptions
@@ -106,6 +107,7 @@ class Options(NamedTuple):
     libraries: Libraries | None = None
     """RE2 and CEL, for clusters that real clients use."""
     access: Access = OPEN
+    hashed: Hashed = keep
 
 
 class Cluster:
@@ -188,6 +190,7 @@ class Cluster:
             node_eviction_rate=flags.node_eviction_rate,
             allocate_node_cidrs=flags.allocate_node_cidrs,
             cluster_cidr=POD_ADDRESSES,
+            hashed=self.options.hashed,
         )
         has_rbac = self.options.access.authorization == "RBAC"
         servers = [each.name for each in self.servers] if flags.is_balanced else [self.servers[number].name]

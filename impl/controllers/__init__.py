@@ -37,7 +37,7 @@ from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.controllers.autoscaler import autoscaler
 from kubeproof.impl.controllers.bugs import AS_RELEASED, Bugs
 from kubeproof.impl.controllers.cron_job import cron_job
-from kubeproof.impl.controllers.daemon_set import DAEMON_SET
+from kubeproof.impl.controllers.daemon_set import daemon_set
 from kubeproof.impl.controllers.deployment import deployment_controller
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.endpoint_slice import endpoint_slices
@@ -72,12 +72,12 @@ def controllers(options: Options = DEFAULT, bugs: Bugs = AS_RELEASED, fixes: Fix
         SERVICE_ACCOUNT,
         root_certificates(options),
         tokens(options, bugs),
-        fixes.apply(DAEMON_SET),
-        deployment_controller(fixes),
+        fixes.apply(daemon_set(hashed=options.hashed)),
+        deployment_controller(fixes, options.hashed),
         DISRUPTION,
         fixes.apply(JOB),
         fixes.apply(replica_set(bugs)),
-        stateful_set(bugs, fixes),
+        stateful_set(bugs, fixes, options.hashed),
         TTL_AFTER_FINISHED,
         endpoint_slices(options),
         ENDPOINTS_OF_SERVICES,

@@ -33,7 +33,7 @@ from kubeproof.impl.controllers.daemon_update import Changes, Daemons, replace_o
 from kubeproof.impl.controllers.pods import available_in_s, is_deleted, is_ready, phase
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, forget, history_of, latest_revision
 from kubeproof.impl.controllers.statuses import force_status
-from kubeproof.impl.controllers.template_hash import template_hash
+from kubeproof.impl.controllers.template_hash import Hashed, keep, template_hash
 from kubeproof.impl.controllers.ties import Pick, first
 
 BURST = 250
@@ -57,12 +57,12 @@ class Memory(NamedTuple):
     backoffs: tuple[Backoff, ...] = ()
 
 
-def _reconcile(pick: Pick, view: View, memory: Memory | None, key: Key, now: float) -> Step:
+def _reconcile(pick: Pick, hashed: Hashed, view: View, memory: Memory | None, key: Key, now: float) -> Step:
     daemon_set = view.get(DAEMON_SETS, key)
     if daemon_set is None or is_deleted(daemon_set):
         return None
     history = yield from history_of(view, daemon_set, DAEMON_SETS)
-    new_hash = partial(template_hash, daemon_set["spec"]["template"], daemon_set["status"].get("collisionCount"))
+    new_hash = partial(template_hash, hashed(daemon_set["spec"]["template"]), daemon_set["status"].get("collisionCount"))
     latest = yield from latest_revision(daemon_set, history, REVISION_LABEL, new_hash)
     if latest is None:
         yield from _count_collision(daemon_set)
@@ -214,7 +214,7 @@ def _is_wrong(fit: Fit, *, is_present: bool) -> bool:
     return not fit.stays if is_present else fit.runs
 
 
-def daemon_set(pick: Pick = first) -> Controller:
+def daemon_set(pick: Pick = first, hashed: Hashed = keep) -> Controller:
     """The controller for all DaemonSets. `pick` decides which nodes a rolling update takes next."""
     watches = (
         Watched(DAEMON_SETS),
@@ -222,7 +222,7 @@ def daemon_set(pick: Pick = first) -> Controller:
         Watched(NODES, _node_keys),
         Watched(CONTROLLER_REVISIONS, _revision_keys),
     )
-    return Controller("daemon-set-controller", watches, partial(_reconcile, pick), expects=(PODS,))
+    return Controller("daemon-set-controller", watches, partial(_reconcile, pick, hashed), expects=(PODS,))
 
 
 DAEMON_SET = daemon_set()

@@ -33,13 +33,14 @@ from kubeproof.impl.controllers.deployment_status import is_complete, pause_or_r
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 from kubeproof.impl.controllers.rollout import DESIRED, Rollout, age, available, rollout_of, size
+from kubeproof.impl.controllers.template_hash import Hashed, keep
 
 Resizing = Generator[Request, Response, Object]
 RETRIES = Retries(attempts=15)
 """After almost three minutes of errors, a Deployment waits for the next change (handleErr)."""
 
 
-def _reconcile(fixes: Fixes, view: View, _memory: None, key: Key, now: float) -> Step:
+def _reconcile(fixes: Fixes, hashed: Hashed, view: View, _memory: None, key: Key, now: float) -> Step:
     deployment = view.get(DEPLOYMENTS, key)
     if deployment is None:
         return None
@@ -60,16 +61,16 @@ def _reconcile(fixes: Fixes, view: View, _memory: None, key: Key, now: float) ->
         if not is_rolling:
             yield from _scale(rollout)
         elif rollout.recreates:
-            rollout = yield from _recreate(fixes, view, rollout, now)
+            rollout = yield from _recreate(fixes, hashed, view, rollout, now)
         else:
-            rollout = yield from _roll(fixes, view, rollout, now)
+            rollout = yield from _roll(fixes, hashed, view, rollout, now)
     return Next(after_s=(yield from report(rollout, now, is_rolling=is_rolling)))
 
 
-def _roll(fixes: Fixes, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
+def _roll(fixes: Fixes, hashed: Hashed, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
     """Take one step of a rolling update. The step that creates a ReplicaSet may also shrink the old ones (rolloutRolling)."""
     if rollout.newest is None:
-        rollout = yield from create_newest(view, rollout, rollout.newest_size(0), now)
+        rollout = yield from create_newest(view, rollout, rollout.newest_size(0), now, hashed)
     assert rollout.newest is not None
     present = size(rollout.newest)
     wanted = min(rollout.replicas, rollout.newest_size(present))
@@ -107,7 +108,7 @@ def _shrink_old(rollout: Rollout, newest: Object) -> Generator[Request, Response
     return has_shrunk
 
 
-def _recreate(fixes: Fixes, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
+def _recreate(fixes: Fixes, hashed: Hashed, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:
     """Take one step of the strategy Recreate: no new pod exists before the last old one is gone, unless that has ended."""
     active = [each for each in rollout.old if size(each)]
     for each in active:
@@ -116,7 +117,7 @@ def _recreate(fixes: Fixes, view: View, rollout: Rollout, now: float) -> Generat
     if active or any(each["status"]["replicas"] for each in rollout.old) or not all(map(has_ended, old_pods)):
         return rollout
     if rollout.newest is None:
-        return (yield from create_newest(view, rollout, rollout.replicas, now))
+        return (yield from create_newest(view, rollout, rollout.replicas, now, hashed))
     if size(rollout.newest) != rollout.replicas:
         yield from _resize(rollout, rollout.newest, rollout.replicas)
     if is_complete(rollout, rollout.deployment["status"]):
@@ -202,11 +203,13 @@ def _pod_keys(view: View, change: Change) -> Iterable[Key]:
                 yield key_of(deployment)
 
 
-def deployment_controller(fixes: Fixes = NO_FIXES) -> Controller:
+def deployment_controller(fixes: Fixes = NO_FIXES, hashed: Hashed = keep) -> Controller:
     """Return the controller for all Deployments."""
     replica_sets = Watched(REPLICA_SETS, claimer_keys("Deployment", DEPLOYMENTS))
     watches = (Watched(DEPLOYMENTS), replica_sets, Watched(PODS, _pod_keys))
-    return fixes.apply(Controller("deployment-controller", watches, partial(_reconcile, fixes), expects=(), retries=RETRIES))
+    return fixes.apply(
+        Controller("deployment-controller", watches, partial(_reconcile, fixes, hashed), expects=(), retries=RETRIES)
+    )
 
 
 DEPLOYMENT = deployment_controller()

@@ -6,6 +6,8 @@ from collections.abc import Callable
 from datetime import tzinfo
 from typing import NamedTuple
 
+from kubeproof.impl.controllers.template_hash import Hashed, keep
+
 TimeZones = Callable[[str], tzinfo]
 """Finds a time zone by its name. Raises KeyError."""
 
@@ -40,6 +42,8 @@ class Options(NamedTuple):
     node_status_update_frequency: float = 300
     time_zones: TimeZones = no_time_zones
     """No flag: they are files of the machine."""
+    hashed: Hashed = keep
+    """No flag either: it is for clusters whose Runs hide values."""
 
 
 DEFAULT = Options()

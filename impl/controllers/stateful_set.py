@@ -38,7 +38,7 @@ from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.limits import pods_of_limit
 from kubeproof.impl.controllers.pods import available_in_s, has_ended, is_available, is_deleted, is_ready, phase, pod_of
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of, forget, history_of, latest_revision, template_in
-from kubeproof.impl.controllers.template_hash import revision_hash
+from kubeproof.impl.controllers.template_hash import Hashed, keep, revision_hash
 from kubeproof.impl.controllers.volume_claims import belong_to_former_pod, claim_names, create_claims, own_claims, with_claims
 
 HASH_LABEL = "controller.kubernetes.io/hash"
@@ -92,7 +92,7 @@ class Situation(NamedTuple):
         return phase(pod) == "Running" and is_available(pod, self.stateful_set["spec"].get("minReadySeconds", 0), self.now)
 
 
-def stateful_set(bugs: Bugs, fixes: Fixes = NO_FIXES) -> Controller:
+def stateful_set(bugs: Bugs, fixes: Fixes = NO_FIXES, hashed: Hashed = keep) -> Controller:
     """The controller for all StatefulSets."""
     watches = (
         Watched(STATEFUL_SETS),
@@ -100,17 +100,17 @@ def stateful_set(bugs: Bugs, fixes: Fixes = NO_FIXES) -> Controller:
         Watched(CONTROLLER_REVISIONS, no_keys),
         Watched(PERSISTENT_VOLUME_CLAIMS, no_keys),
     )
-    return fixes.apply(Controller("statefulset-controller", watches, partial(_reconcile, bugs, fixes), expects=()))
+    return fixes.apply(Controller("statefulset-controller", watches, partial(_reconcile, bugs, fixes, hashed), expects=()))
 
 
-def _reconcile(bugs: Bugs, fixes: Fixes, view: View, _memory: None, key: Key, now: float) -> Step:
+def _reconcile(bugs: Bugs, fixes: Fixes, hashed: Hashed, view: View, _memory: None, key: Key, now: float) -> Step:
     stateful_set = view.get(STATEFUL_SETS, key)
     if stateful_set is None:
         return None
     history = yield from history_of(view, stateful_set, STATEFUL_SETS)
     found = yield from claim(stateful_set, STATEFUL_SETS, PODS, candidates(view, PODS, stateful_set), _is_member)
     pods = {ordinal_of(pod): pod for pod in found}
-    latest, collisions = yield from _find_latest(stateful_set, history)
+    latest, collisions = yield from _find_latest(stateful_set, history, hashed)
     name = stateful_set["status"].get("currentRevision")
     current = next((each for each in history if each["metadata"]["name"] == name), latest)
     situation = Situation(stateful_set, current, latest, pods, now)
@@ -131,11 +131,11 @@ def _reconcile(bugs: Bugs, fixes: Fixes, view: View, _memory: None, key: Key, no
     return Next(after_s=available_in_s(found, stateful_set["spec"].get("minReadySeconds", 0), now), has_failed=has_failed)
 
 
-def _find_latest(stateful_set: Object, history: list[Object]) -> Generator[Request, Response, tuple[Object, int]]:
+def _find_latest(stateful_set: Object, history: list[Object], hashed: Hashed) -> Generator[Request, Response, tuple[Object, int]]:
     """Return the revision of the template, and the collision count that gives it a free name (CreateControllerRevision)."""
     collisions = stateful_set["status"].get("collisionCount", 0)
     while True:
-        new_hash = partial(revision_hash, data_of(stateful_set), collisions)
+        new_hash = partial(revision_hash, hashed(data_of(stateful_set)), collisions)
         if latest := (yield from latest_revision(stateful_set, history, HASH_LABEL, new_hash)):
             return latest, collisions
         collisions += 1

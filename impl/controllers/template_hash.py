@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 
 from kubeproof.impl.apiserver.metadata import GENERATED
 from kubeproof.impl.client.requests import Object
@@ -10,6 +11,14 @@ from kubeproof.impl.controllers.template_text import text_of
 
 PRIME, OFFSET = 0x01000193, 0x811C9DC5
 """Of the hash functions FNV-1 and FNV-1a with 32 bits."""
+
+Hashed = Callable[[Object], Object]
+"""Returns what is hashed in the place of a template. The rest of a template and its hash let one guess a password in it."""
+
+
+def keep(template: Object) -> Object:
+    """Hash the template as it is, as Kubernetes does."""
+    return template
 
 
 def template_hash(template: Object, collisions: int | None) -> str:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kubeproof.conformance.run.names import require_known
+from kubeproof.conformance.serve.concealing.lines import ConcealedHistory
 from kubeproof.conformance.serve.etcd.listening import listen, start
 from kubeproof.conformance.serve.etcd.member import RunningMember
 from kubeproof.conformance.serve.etcd.service import Service
@@ -48,6 +49,8 @@ class Options(NamedTuple):
     tls: Tls | None = None
     allows_unauthenticated: bool = False
     """Whether clients of other machines need no certificate."""
+    keeps_values: bool = False
+    """Whether the Run has the objects of Kubernetes."""
 
 
 def serve(options: Options, ready: Ready) -> str | None:
@@ -59,7 +62,7 @@ def serve(options: Options, ready: Ready) -> str | None:
         plan = options.plan._asdict() if options.plan else {"bugs": options.bugs}
         begun = time.monotonic()
         recording = Recording(
-            file,
+            ConcealedHistory(file) if file and not options.keeps_values else file,
             "kubeproof serve --etcd",
             {"server": Version.V3_6.release, **plan},
             lambda: int((time.monotonic() - begun) * 1000),

@@ -40,7 +40,7 @@ class SecretStrategy(Strategy):
         for key in KEYS.get(type_, ()):
             if key not in data or (key == SSH_KEY and not data[key]):
                 yield required(f"data[{key}]")
-            elif key in JSON_KEYS and not _is_json_object(b64decode(data[key] or "")):
+            elif key in JSON_KEYS and not is_json_object(b64decode(data[key] or "")):
                 yield invalid_value(f"data[{key}]", "<secret contents redacted>", "expected a JSON object")
         if type_ == "kubernetes.io/basic-auth" and not {"username", "password"} & data.keys():
             yield from (required("data[username]"), required("data[password]"))
@@ -55,7 +55,8 @@ class SecretStrategy(Strategy):
         return {**super().fields(value), "type": value.get("type", "")}
 
 
-def _is_json_object(text: bytes) -> bool:
+def is_json_object(text: bytes) -> bool:
+    """Whether the entry under one of JSON_KEYS is valid."""
     try:
         return isinstance(json.loads(text), dict | None)
     except ValueError:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from typing import Any
 
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
@@ -20,6 +20,13 @@ LABELS = re.compile(r"(?i:labels|selector)$")
 """The maps whose keys users choose, so that one may be called `command` or `env`."""
 QUOTATION = re.compile(r"(?<![\w.\[\]-])([\w.\[\]-]+): (?:Invalid|Unsupported|Duplicate) value(?=: )")
 """The API server names a field, and then quotes its value as JSON."""
+PLACEHOLDER = re.compile(r"(?:<|\\u003c)hidden[ >]|PGhpZGRlbi|eyJoaWRkZW4i")
+"""Finds a placeholder in a text: as it is, as Go escapes it, or in the base64 of a Secret."""
+OMITTED = "<hidden>"
+"""Stands for a text that is not compared."""
+HIDES_VALUES = "hides_values"
+"""The option in the header of a server's Run that has placeholders."""
+NEEDS_VALUES = "may depend on a hidden value; `kubeproof serve --keep-values` records it"
 
 Field = tuple[str, ...]
 """The last names on the way to a value, such as ("env", "value")."""
@@ -35,16 +42,35 @@ def find_confidential(keys: Sequence[str]) -> Field | None:
     return (last,) if last in FIELDS else None
 
 
-class Concealer:
-    """Replaces confidential texts by `<hidden 1>`, `<hidden 2>` and so on, unless their field `is_needed`.
+def find_confidential_value(keys: tuple[str, ...], *, is_item: bool) -> Field | None:
+    """As `find_confidential`, for a text at the end of a path. It `is_item` if it stands in a list."""
+    if keys[-1] in NAMED_VALUES and not is_item and FIELDS.isdisjoint(keys[-2:-1]):  # as in `env: production`
+        return None
+    return find_confidential(keys)
 
-    Equal texts get equal numbers, so two pod templates differ afterwards exactly if they did before. A digest would do that,
+
+class Placeholders(dict[Hashable, int]):
+    """The hidden values with their numbers. They are shown as `<hidden 1>`, `<hidden 2>` and so on.
+
+    Equal values get equal numbers, so two pod templates differ afterwards exactly if they did before. A digest would do that,
     too, but a short password can be guessed from it.
     """
 
+    def number(self, value: Hashable) -> int:
+        """Return the number of a value."""
+        return self.setdefault(value, len(self) + 1)
+
+    def replace(self, value: Hashable) -> str:
+        """Return the placeholder of a value."""
+        return f"<hidden {self.number(value)}>"
+
+
+class Concealer:
+    """Replaces confidential texts by placeholders, unless their field `is_needed`."""
+
     def __init__(self, is_needed: Callable[[Field], bool]) -> None:
         self._is_needed = is_needed
-        self._numbers: dict[str, int] = {}
+        self._placeholders = Placeholders()
 
     def conceal(self, value: Json) -> Json:
         """Return a copy of an object without its confidential texts."""
@@ -62,15 +88,13 @@ class Concealer:
             return {key: self._conceal(each, (*keys[-1:], key)) for key, each in value.items()}
         if isinstance(value, list):
             return [self._conceal(each, keys, is_item=True) for each in value]
-        if keys[-1] in NAMED_VALUES and not is_item and FIELDS.isdisjoint(keys[:-1]):  # as in `env: production`
-            return value
-        field = find_confidential(keys)
+        field = find_confidential_value(keys, is_item=is_item)
         return self._replace(value) if field and not self._is_needed(field) else value
 
     def _replace(self, text: Any) -> Any:
         if not (text and isinstance(text, str)):
             return text
-        return f"<hidden {self._numbers.setdefault(text, len(self._numbers) + 1)}>"
+        return self._placeholders.replace(text)
 
 
 def conceal_rejection(message: str) -> str:

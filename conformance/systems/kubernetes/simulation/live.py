@@ -18,6 +18,7 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.control_plane.bugs import switched_on
 from kubeproof.impl.control_plane.cluster import Cluster, Options
 from kubeproof.impl.control_plane.faults import Faults, Report
+from kubeproof.impl.controllers.template_hash import Hashed, keep
 from kubeproof.impl.sim.world import World
 
 ELECTED_MS = 15_000
@@ -66,7 +67,7 @@ class Close(Struct):
 class LiveCluster:
     """Whoever runs it lets time pass in its world."""
 
-    def __init__(self, plan: Plan, live: Live, file: LineSink | None, report: Report = unseen) -> None:
+    def __init__(self, plan: Plan, live: Live, file: LineSink | None, report: Report = unseen, hashed: Hashed = keep) -> None:
         """`report` is called for each fault."""
         self.world = World(plan.seed)
         self._recording = Recording(self.world, plan.options() | msgspec.to_builtins(live), file, is_judged=False)
@@ -75,7 +76,7 @@ class LiveCluster:
             plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without, token_key=live.token_key, libraries=LIBRARIES
         )
         access = Access(live.authorization or OPEN.authorization, live.admin_token_sha256 or "")
-        self._cluster = Cluster(self.world, options._replace(access=access), self._recording)
+        self._cluster = Cluster(self.world, options._replace(access=access, hashed=hashed), self._recording)
         self._report = report
         self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened).start)
 

@@ -3,15 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from itertools import tee
 from typing import Any, Protocol, TypeVar
 
 import msgspec
 from msgspec import UNSET
 
-from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.difference import Different
+from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.run import Event, LineSink
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sent_body
+from kubeproof.conformance.systems.kubernetes.objects.confidential import HIDES_VALUES, NEEDS_VALUES, OMITTED, PLACEHOLDER
 from kubeproof.conformance.systems.kubernetes.simulation.live import CALL, CLOSE, STOP, Call, Close, Live, LiveCluster
 from kubeproof.conformance.systems.kubernetes.simulation.plan import Plan
 from kubeproof.impl.apiserver.messages import Request, Response
@@ -37,7 +40,59 @@ def remake(plan: Plan, options: Mapping[str, object]) -> Callable[[Limits, Any],
         live = msgspec.convert(options, Live)
     except msgspec.ValidationError as error:
         raise InvalidInput("options", None, str(error)) from None
+    if options.get(HIDES_VALUES):
+        return lambda limits, file: _repeat(plan, live, limits, _WithPlaceholders(file))
     return lambda limits, file: _repeat(plan, live, limits, file)
+
+
+class _WithPlaceholders:
+    """Passes on the recorded line in the place of a new one, if they differ only in what the Run hides."""
+
+    def __init__(self, file: Recorded) -> None:
+        self._file = file
+        self._ahead, self._recorded = tee(file.ahead())
+        self._has_placeholders = False
+
+    def ahead(self) -> Iterator[Event]:
+        """The recorded events."""
+        return self._ahead
+
+    def write(self, line: bytearray, /) -> None:
+        """Compare the next line. Raises LimitReached if a difference may come from a placeholder."""
+        new = msgspec.json.decode(line)
+        recorded = next(self._recorded, None) if "action" in new else None
+        if recorded is not None and _agrees(msgspec.to_builtins(recorded), new):
+            line = bytearray(msgspec.json.encode(recorded))
+        self._has_placeholders |= new.get("action") == CALL and bool(PLACEHOLDER.search(line.decode()))
+        try:
+            self._file.write(line)
+        except Different as different:
+            if self._has_placeholders:
+                raise LimitReached(f"{different}; that {NEEDS_VALUES}") from None
+            raise
+
+
+def _agrees(recorded: Any, new: Any) -> bool:
+    if recorded == new:
+        return True
+    if isinstance(recorded, dict) and isinstance(new, dict):
+        if "auditID" in recorded:
+            new = _without_omitted(new, recorded)
+        return recorded.keys() == new.keys() and all(_agrees(each, new[key]) for key, each in recorded.items())
+    if isinstance(recorded, list) and isinstance(new, list):
+        return len(recorded) == len(new) and all(map(_agrees, recorded, new))
+    if isinstance(recorded, str) and isinstance(new, str) and PLACEHOLDER.match(recorded):
+        # Components write messages and tokens, which are hidden in the Run and not in its repetition.
+        return recorded == OMITTED or not PLACEHOLDER.match(new)
+    return False
+
+
+def _without_omitted(new: dict[str, Any], recorded: dict[str, Any]) -> dict[str, Any]:
+    """An audit event has no object that was sent in protobuf, and the Run has that in JSON. It has no schemas either."""
+    kept = {key: each for key, each in new.items() if key in recorded or key not in ("requestObject", "responseObject")}
+    if "requestObject" in new.keys() - recorded.keys() and "objectRef" in new:
+        kept["objectRef"] = {key: each for key, each in new["objectRef"].items() if key != "resourceVersion"}
+    return kept
 
 
 def _repeat(plan: Plan, live: Live, limits: Limits, file: Recorded) -> None:

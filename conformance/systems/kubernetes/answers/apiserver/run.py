@@ -14,10 +14,12 @@ import msgspec
 from msgspec import UNSET
 
 from kubeproof.conformance.run.format import CannotBeJudged, Named, Rejected
+from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.run import RunReader
-from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.run.verdict import InvalidInput, shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sent_body
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Comparison, Difference
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.hidden_values import ComparisonWithOmissions, HiddenValues
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events import (
     Compact,
     Event,
@@ -31,6 +33,7 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events impor
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import SAME_ANSWERS, OtherAnswer
 from kubeproof.conformance.systems.kubernetes.answers.comparing import ComparingChecker
 from kubeproof.conformance.systems.kubernetes.host.server import OWN, ReportingServer
+from kubeproof.conformance.systems.kubernetes.objects.confidential import NEEDS_VALUES
 from kubeproof.conformance.systems.kubernetes.objects.fields import seconds
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.rules.checker import Checker, all_rules, rules_with
@@ -56,6 +59,8 @@ def open_run(path: str, blocks: Iterator[bytes], cache_lag_s: float | None = Non
     return run, RunChecker(options, LAG_S if cache_lag_s is None else cache_lag_s)
 
 
+WATCH = messages.Request("GET", "")
+"""Stands for the request of a watch, which is forgotten after its response."""
 LAG_S = 5.0
 """The assumed lag of caches. A component that waits for a webhook falls further behind."""
 SKEW_S = 2.0
@@ -117,6 +122,8 @@ class RunChecker(ComparingChecker):
         self._waiting: dict[int, _Waiting] = {}
         self._resumed = 0.0
         """The latest time at which a request was still waiting."""
+        self._hides_values = bool(options.hides_values)
+        self._hidden = HiddenValues()
 
     def judged(self) -> tuple[Named, ...]:
         """The properties that were checked. Without a response, the writes are only those of the reference."""
@@ -129,7 +136,7 @@ class RunChecker(ComparingChecker):
         return super().not_judged() | self._monitor.unchecked
 
     def take(self, line: int, event: Event) -> None:
-        """Judge an event. Raises OtherAnswer, BrokenRule or CannotBeJudged."""
+        """Judge an event. Raises OtherAnswer, BrokenRule, CannotBeJudged, or LimitReached if it needs a hidden value."""
         match event:
             case Request():
                 self._send(line, event)
@@ -172,6 +179,7 @@ class RunChecker(ComparingChecker):
         self._names[sent.number] = f"request {sent.number}: {sent.method} {sent.path}"
         request = messages.Request.to(sent.method, sent.path, sent.headers, body)
         self._requests[sent.number] = line, request
+        self._hidden.note_request(request)
         context = self._server.context(Webhooks.SKIPPED if sent.skips_webhooks else Webhooks.CALLED)
         self._go_on(sent.number, self._server.api.handle(request, context))
 
@@ -195,7 +203,8 @@ class RunChecker(ComparingChecker):
             self._go_on(seen.number, watch.catch_up())
         waiting = self._waiting.get(seen.number)
         if waiting is None or len(waiting.seen) == len(waiting.calls):
-            raise OtherAnswer(line, self._names[seen.number], Difference("webhook", None, seen.webhook))
+            codes = (self._responses[seen.number].code,) if seen.number in self._responses else ()
+            raise self._reject(line, seen.number, Difference("webhook", None, seen.webhook), codes)
         waiting.seen.append(call := waiting.calls[len(waiting.seen)])
         expected = {"webhook": call.webhook, "url": call.url, "body": call.review}
         body = call.review if seen.body is UNSET else seen.body
@@ -206,6 +215,7 @@ class RunChecker(ComparingChecker):
         waiting = self._waiting.get(seen.number)
         if waiting is None or len(waiting.results) == len(waiting.seen):
             raise CannotBeJudged(f"args.number: expected a request that has called a webhook, got {seen.number}")
+        self._hidden.note_review(seen.text)
         waiting.results.append(Result(seen.outcome, seen.text, seen.code))
         if len(waiting.results) == len(waiting.calls):
             del self._waiting[seen.number]
@@ -214,18 +224,20 @@ class RunChecker(ComparingChecker):
     def _compare_response(self, line: int, event: Response) -> None:
         seen = event.args
         if waiting := self._waiting.get(seen.number):
-            raise OtherAnswer(line, self._names[seen.number], Difference("webhook", waiting.calls[-1].webhook, None))
+            raise self._reject(line, seen.number, Difference("webhook", waiting.calls[-1].webhook, None), (seen.code,))
         expected = self._responses.pop(seen.number, None)
         if expected is None:
             raise CannotBeJudged(f"args.number: expected a request that waits for its response, got {seen.number}")
         if ABOUT_RELEASE.search(self._names[seen.number]):
             return
+        self._hidden.note_response(self._requests[seen.number][1], expected)
+        codes = expected.code, seen.code
         if expected.code != seen.code:
-            raise OtherAnswer(line, self._names[seen.number], Difference("code", expected.code, seen.code))
+            raise self._reject(line, seen.number, Difference("code", expected.code, seen.code), codes)
         if seen.body is not UNSET:
             is_earlier = self._is_of_earlier_release and DISCOVERY.search(self._names[seen.number])
             bodies = (expected.body, seen.body)
-            self._compare(line, seen.number, *(map(_without_completed, bodies) if is_earlier else bodies))
+            self._compare(line, seen.number, *(map(_without_completed, bodies) if is_earlier else bodies), codes=codes)
 
     def _compare_event(self, line: int, event: WatchEvent) -> None:
         seen = event.args
@@ -237,13 +249,23 @@ class RunChecker(ComparingChecker):
         if not waiting and seen.type == "BOOKMARK":
             waiting.append(watch.bookmark(seen.time))
         if not waiting:
-            raise OtherAnswer(line, self._names[seen.number], Difference("event", None, seen.type))
+            raise self._reject(line, seen.number, Difference("event", None, seen.type))
         self._compare(line, seen.number, waiting.pop(0)._asdict(), {"type": seen.type, "object": seen.object})
 
-    def _compare(self, line: int, number: int, expected: Any, seen: Any) -> None:
+    def _compare(self, line: int, number: int, expected: Any, seen: Any, *, codes: tuple[int, ...] = ()) -> None:
         expected = msgspec.json.decode(msgspec.json.encode(expected))
-        if expected != seen and (difference := Comparison().difference(expected, seen, "answer")):
-            raise OtherAnswer(line, self._names[number], difference)
+        if expected == seen:
+            return
+        comparison = ComparisonWithOmissions() if self._hides_values else Comparison()
+        if difference := comparison.difference(expected, seen, "answer"):
+            raise self._reject(line, number, difference, codes)
+
+    def _reject(self, line: int, number: int, difference: Difference, codes: tuple[int, ...] = ()) -> OtherAnswer | LimitReached:
+        """Return the violation, unless the difference may come from a placeholder."""
+        _, request = self._requests.get(number, (0, WATCH))
+        if self._hides_values and self._hidden.may_explain(request, codes, difference):
+            return LimitReached(f"line {line}: {shortened(self._names[number])}: the response {NEEDS_VALUES}")
+        return OtherAnswer(line, self._names[number], difference)
 
 
 def _without_completed(document: Any) -> Any:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from msgspec import UNSET, Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 
 from kubeproof.impl.apiserver.access import Authorization
 from kubeproof.impl.apiserver.webhook_calls import Outcome
@@ -24,6 +24,8 @@ class Options(Struct, kw_only=True):
     revision: Natural = 1
     authorization: Authorization = "AlwaysAllow"
     admin_token_sha256: str = ""
+    hides_values: bool | UnsetType = UNSET
+    """Whether confidential values are placeholders."""
 
 
 class _Event(_Strict, kw_only=True, tag_field="action"):

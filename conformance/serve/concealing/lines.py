@@ -1,0 +1,125 @@
+"""Hides the confidential values in each line of a Run, on its way to the file."""
+
+from __future__ import annotations
+
+from hashlib import sha256
+from typing import Any
+
+import msgspec
+
+from kubeproof.conformance.run.run import LineSink
+from kubeproof.conformance.serve.concealing.messages import conceal_request, conceal_response, conceal_review, find_kind
+from kubeproof.conformance.serve.concealing.values import Values
+from kubeproof.conformance.systems.kubernetes.answers.apiserver.bodies import sent_body, shown_body
+from kubeproof.conformance.systems.kubernetes.objects.confidential import HIDES_VALUES, Placeholders
+from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.schema.protobuf import MAGIC
+from kubeproof.impl.apiserver.webhook_calls import SUCCESS
+
+SCHEMAS = "/openapi"
+"""These documents have the defaults of custom kinds, and `check` does not compare them."""
+
+
+class ConcealedRun:
+    """Takes the lines of the Run of an API server or of a cluster (docs/run-format.md)."""
+
+    def __init__(self, file: LineSink) -> None:
+        self.values = Values()
+        self._file = file
+        self._paths: dict[int, str] = {}
+        """Those of watches, and of the requests without a response yet."""
+
+    def write(self, line: bytearray, /) -> None:
+        """Append a line without its confidential values."""
+        event = msgspec.json.decode(line)
+        if "action" not in event:
+            event["options"][HIDES_VALUES] = True
+        elif "args" in event:
+            self._conceal(event["action"], event["args"])
+        self._file.write(_encode_line(event))
+
+    def _conceal(self, action: str, args: Json) -> None:
+        path = self._paths.get(args.get("number", -1), "")
+        match action:
+            case "request":
+                self._paths[args["number"]] = self._conceal_sent(args).path
+            case "call":
+                self._conceal_sent(args)
+            case "response":
+                self._conceal_response(args, path)
+            case "event":
+                args["object"] = conceal_response(self.values, path, args["object"])
+            case "webhook-request" if "body" in args:
+                args["body"] = self.values.conceal(args["body"], is_sent=False)
+            case "webhook-response" if args.get("code") in SUCCESS:
+                args["text"] = conceal_review(self.values, args["text"], is_secret=find_kind(path) == "Secret")
+            case "webhook-response":
+                args["text"] = self.values.conceal_prose(args["text"])
+            case "audit":
+                self._conceal_audit_event(args)
+            case "watch":
+                args |= self.values.conceal(args)
+
+    def _conceal_sent(self, args: Json) -> Request:
+        request = Request.to(args["method"], args["path"], args.get("headers"), sent_body(args.get("body", "")))
+        concealed = conceal_request(self.values, request)
+        if concealed.query != request.query:
+            args["path"] = concealed.url
+        if concealed.body != request.body:
+            args["headers"] = concealed.headers
+            args["body"] = shown_body(concealed.body)
+        return concealed
+
+    def _conceal_response(self, args: Json, path: str) -> None:
+        if "body" not in args:
+            return
+        del self._paths[args["number"]]
+        if path.startswith(SCHEMAS):
+            del args["body"]
+        else:
+            args["body"] = conceal_response(self.values, path, args["body"])
+
+    def _conceal_audit_event(self, event: Json) -> None:
+        """A watch may show what a component has written before this event does, so all counts as sent."""
+        request = conceal_request(self.values, Request.to("GET", event["requestURI"]))
+        event["requestURI"] = request.url
+        if "requestObject" in event:
+            event["requestObject"] = self.values.conceal(event["requestObject"], is_secret=find_kind(request.path) == "Secret")
+        if request.path.startswith(SCHEMAS):
+            event.pop("responseObject", None)
+        elif "responseObject" in event:
+            event["responseObject"] = conceal_response(self.values, request.path, event["responseObject"], is_sent=True)
+
+
+class ConcealedHistory:
+    """Takes the lines of a Run of etcd. The store does not read values, so an object of Kubernetes is hidden as a whole."""
+
+    def __init__(self, file: LineSink) -> None:
+        self._file = file
+        self._placeholders = Placeholders()
+
+    def write(self, line: bytearray, /) -> None:
+        """Append a line without its objects."""
+        event = msgspec.json.decode(line)
+        if "action" not in event:
+            event["options"][HIDES_VALUES] = True
+        self._file.write(_encode_line(self._conceal(event)))
+
+    def _conceal(self, value: Any, key: str = "") -> Any:
+        if isinstance(value, dict):
+            return {name: self._conceal(each, name) for name, each in value.items()}
+        if isinstance(value, list):
+            return [*map(self._conceal, value)]
+        if key == "value" and isinstance(value, str) and _is_object(value):
+            return self._placeholders.replace(sha256(value.encode()).digest())  # It takes less memory than the object.
+        return value
+
+
+def _is_object(value: str) -> bool:
+    """Whether a value is an object as kube-apiserver stores it: in protobuf, or in JSON if its kind is custom."""
+    return value.startswith(MAGIC.decode()) or (value.startswith("{") and '"apiVersion":' in value)
+
+
+def _encode_line(event: Json) -> bytearray:
+    return bytearray(msgspec.json.encode(event) + b"\n")
