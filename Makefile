@@ -67,13 +67,15 @@ test: setup  ## run the tests that need nothing but this checkout (minutes)
 
 test-long: setup  ## run the other tests, with all checks, the newest Python, the main job, and ray
 	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
-	@$(FOUR_AT_A_TIME) $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) verify $(LONGEST_PARTS) \
-		check test-ray $(filter-out $(LONGEST_PARTS),$(LONG_PARTS))
+	@$(FOUR_AT_A_TIME) $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) test-adapters verify \
+		$(LONGEST_PARTS) check test-ray $(filter-out $(LONGEST_PARTS),$(LONG_PARTS))
 
 ci: test  ## run all that continuous integration does
 	@$(MAKE) --no-print-directory test-long
 
 $(LONG_PARTS): test-adapters
+# The main job explores the nodes that are built, so it waits if they are being built.
+verify: $(filter test-adapters,$(MAKECMDGOALS))
 $(filter-out tests/impl tests/models,$(PARTS)): compiled
 
 # pytest exits with 5 if all tests of a part are marked slow.
