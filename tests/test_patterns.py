@@ -21,6 +21,7 @@ CASES = [
     (f"{K}.logs.selectors:_TERM.findall", "", "(a"),
     ("impl.apiserver.json_paths:COMPARISON.fullmatch", "a", "="),
     ("impl.apiserver.registry.pod_environment:SUBSCRIPT.fullmatch", "", "a['"),
+    ("impl.apiserver.selectors:_EXISTENCE.fullmatch", "", " "),
     ("impl.apiserver.selectors:_RELATION.fullmatch", "a==", " "),
     ("impl.apiserver.selectors:_TERM.findall", "", ",a"),
     ("impl.controllers.template_text:QUANTITY.fullmatch", "", "0"),

@@ -14,7 +14,7 @@ _RELATION = re.compile(r"\s*([^\s!=<>,()]+)\s*(==|!=|=|>|<)\s*+([^\s!=<>,()]*)\s
 _FIELD_TERMS = re.compile(r"(?:[^\\,]|\\.?)+")
 _FIELD = re.compile(r"((?:(?!!?=).)*)(!=|==|=)((?:[^\\,=]|\\[\\,=])*)")
 _ESCAPED = re.compile(r"\\(.)")
-_EXISTENCE = re.compile(r"\s*(!?)\s*([^\s!=<>,()]+)\s*")
+_EXISTENCE = re.compile(r"\s*+(!?)\s*+([^\s!=<>,()]+)\s*")
 
 
 class InvalidSelector(Exception):
