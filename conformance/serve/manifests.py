@@ -9,6 +9,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.notes import note
 from kubeproof.conformance.systems.kubernetes.inputs import files
 from kubeproof.conformance.systems.kubernetes.inputs.files import Manifest
+from kubeproof.conformance.systems.kubernetes.objects.confidential import conceal_rejection
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.strategy import Object
 
@@ -48,8 +49,9 @@ def apply(manifest: Manifest, handle: Handle, warn: Callable[[str], None] = note
 
 
 def message_of(response: Response) -> str:
-    """The message of an error response, in one line."""
-    return " ".join(str(response.body.get("message") if isinstance(response.body, dict) else response.body).split())
+    """The message of an error response, in one line and without confidential values."""
+    message = response.body.get("message") if isinstance(response.body, dict) else response.body
+    return " ".join(conceal_rejection(str(message)).split())
 
 
 def _addressed(manifest: Manifest) -> Manifest:

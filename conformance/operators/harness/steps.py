@@ -73,7 +73,7 @@ def is_taken(step: Step, response: Response) -> bool:
 
 def rejection(response: Response) -> str:
     """Why a step was rejected. The API server quotes the whole patched object before what is wrong with it, which is left out."""
-    return re.sub(r'^.*? is invalid: patch: Invalid value: "(?:[^"\\]|\\.)*": ', "", message_of(response))
+    return re.sub(r"^.*? is invalid: patch: Invalid value: ", "", message_of(response))
 
 
 def _list_subresources(step: Step, path: str, cluster: Cluster) -> list[str]:

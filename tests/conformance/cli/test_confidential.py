@@ -9,6 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from kubeproof.conformance.cli.main import cli
+from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer, conceal_rejection
 
 LABELS = {"app": "web", "env": "prod", "command": "serve"}
@@ -121,6 +122,35 @@ def test_a_value_of_a_wrong_type_is_not_quoted(value):
     Path("new.json").write_text(json.dumps(build_workload(value)))
     code, text = invoke("manifests", "new.json")
     assert (code, "CANARY" in text or "73519" in text) == (3, False), text
+
+
+def test_a_value_that_yaml_takes_for_an_alias_is_not_quoted():
+    Path("new.yaml").write_text(json.dumps(build_workload("X")).replace('"X"', "*CANARY").replace("{", "---\n{", 1))
+    code, text = invoke("manifests", "new.yaml")
+    assert (code, "CANARY" in text, "needs quotes" in text) == (3, False, True), text
+
+
+@pytest.mark.parametrize(
+    ("objects", "problem"),
+    [
+        ([build_workload() | {"spec": {"template": {"spec": {"containers": [{"args": "CANARY"}]}}}}], "expected a list"),
+        ([{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}, "data": {"a.b": "CANARY!"}}], "expected base64"),
+        ([build_workload(value) | {"apiVersion": "batch/v1", "kind": "Job"} for value in ("CANARY", "CANARY2")], "immutable"),
+    ],
+)
+def test_serve_quotes_no_value_of_a_rejected_manifest(objects, problem):
+    pytest.importorskip("uvicorn")
+    for job in (each for each in objects if each["kind"] == "Job"):
+        job["spec"] = {"template": {"spec": job["spec"]["template"]["spec"] | {"restartPolicy": "Never"}}}
+    Path("new.json").write_text("\n".join(map(json.dumps, objects)))
+    with pytest.raises(InvalidInput, match=problem) as rejected:
+        invoke("serve", "--api-only", "--apply", "new.json", "--", "true")
+    assert "CANARY" not in str(rejected.value)
+
+
+def test_a_rejected_patch_is_not_quoted():
+    message = ' "" is invalid: patch: Invalid value: "map[env:[CANARY]]": spec.replicas: expected an integer, found \'x\''
+    assert conceal_rejection(message) == message.replace('"map[env:[CANARY]]": ', "")
 
 
 def test_a_variable_in_the_form_of_compose_is_not_quoted():

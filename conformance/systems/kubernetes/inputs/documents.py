@@ -188,7 +188,9 @@ def _yaml_documents(path: str, first_line: int, part: bytes) -> Iterator[Documen
     except NotYaml as error:
         if template := _template_near(part, error.line):
             raise InvalidInput(path, first_line + template - 1, UNRENDERED) from None
-        raise InvalidInput(path, error.line and first_line + error.line - 1, f"expected JSON or YAML: {error.problem}") from None
+        # The name of an unknown anchor may be a password that starts with *.
+        problem = "unknown anchor; a text that starts with * needs quotes" if "unknown anchor" in error.problem else error.problem
+        raise InvalidInput(path, error.line and first_line + error.line - 1, f"expected JSON or YAML: {problem}") from None
 
 
 def _sources(line: int, part: bytes) -> tuple[list[int], list[str]]:

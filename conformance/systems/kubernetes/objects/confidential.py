@@ -20,6 +20,8 @@ LABELS = re.compile(r"(?i:labels|selector)$")
 """The maps whose keys users choose, so that one may be called `command` or `env`."""
 QUOTATION = re.compile(r"(?<![\w.\[\]-])([\w.\[\]-]+): (?:Invalid|Unsupported|Duplicate) value(?=: )")
 """The API server names a field, and then quotes its value as JSON."""
+WRONG_TYPE = re.compile(r"(?<![\w.\[\]-])([\w.\[\]-]+): expected [^,]{1,80}(?=, found )")
+"""The API server names a field that it cannot decode, and ends with its value."""
 PLACEHOLDER = re.compile(r"(?:<|\\u003c)hidden[ >]|PGhpZGRlbi|eyJoaWRkZW4i")
 """Finds a placeholder in a text: as it is, as Go escapes it, or in the base64 of a Secret."""
 OMITTED = "<hidden>"
@@ -106,9 +108,22 @@ def conceal_rejection(message: str) -> str:
             value, value_end = json.JSONDecoder().raw_decode(message, quotation.end() + len(": "))
         except ValueError:
             continue
-        for name in reversed(re.sub(r"\[\d+\]", "", quotation[1]).split(".")[-2:]):
+        for name in reversed(_split_path(quotation[1])[-2:]):
             value = {name: value}
-        if quotation.start() >= end and Concealer(lambda _: False).conceal(value) != value:
+        is_patch = quotation[1] == "patch"  # The value is a text with the patch, or with the whole patched object.
+        if quotation.start() >= end and (is_patch or Concealer(lambda _: False).conceal(value) != value):
             kept.append(message[end : quotation.end()])
             end = value_end
-    return "".join(kept) + message[end:]
+    return _omit_undecodable("".join(kept) + message[end:])
+
+
+def _omit_undecodable(message: str) -> str:
+    if wrong := WRONG_TYPE.search(message):
+        keys = _split_path(wrong[1])
+        if keys[0] in DATA or find_confidential(keys):
+            return message[: wrong.end()]
+    return message
+
+
+def _split_path(path: str) -> list[str]:
+    return re.sub(r"\[\d+\]", "", path).split(".")
