@@ -74,7 +74,7 @@ def _conceal_body(values: Values, request: Request) -> tuple[bytes, str]:
         value = parse_protobuf(body, api_version, "DeleteOptions" if request.method == "DELETE" else kind)
         concealed = values.conceal(value)
         return (body, media_type) if concealed == value else (_encode(concealed).encode(), JSON)
-    except ValueError:  # The server cannot read the placeholder either.
+    except (ValueError, RecursionError):  # The server cannot read the placeholder either.
         return values.hide(text_of(body)).encode(), media_type
 
 
@@ -150,9 +150,12 @@ def conceal_response(values: Values, path: str, body: Any, *, is_sent: bool = Fa
     The messages of errors and the cells of tables are omitted if they may quote one.
     """
     match body:
-        case {"kind": "Status", "status": "Failure", "message": str(message)}:
+        case {"apiVersion": "v1", "kind": "Status", "status": "Failure", "message": str(message)}:
             return _omit_messages(body) if message.startswith(UNREADABLE) or values.may_quote(message) else body
-        case {"kind": "Table", "rows": list(rows)} if find_kind(path) in ("", "Event"):
+        case {"apiVersion": "meta.k8s.io/v1" | "meta.k8s.io/v1beta1", "kind": "Table", "rows": list(rows)} if find_kind(path) in (
+            "",
+            "Event",
+        ):
             word_min = WORD_MIN if find_kind(path) else 1  # The columns of a custom kind may show any field.
             body = body | {"rows": [row | {"cells": _omit_cells(values, row["cells"], word_min)} for row in rows]}
     return values.conceal(body, is_sent=is_sent)

@@ -222,6 +222,14 @@ def test_custom_kinds_keep_defaults_enums_sets_and_selectors(server):
     assert server.check().verdict == "holds"
 
 
+def test_a_custom_kind_may_be_called_table(server):
+    table = definition({}, schema={"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}})
+    table["spec"]["names"]["kind"] = "Table"
+    server.send(201, "POST", DEFINITIONS, table)
+    server.send(201, "POST", WIDGETS, widget(args=["CANARY"]) | {"kind": "Table", "rows": [1]})
+    assert server.check().verdict == "holds"
+
+
 def test_webhooks_and_events_tell_no_value(server):
     class Webhook:
         async def results(self, calls, _end):
