@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from kubeproof.conformance.explore.compiled.hashing import pair_key
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
     FIRST_SENT,
@@ -117,8 +118,7 @@ class ExploredGraph(FairGraph):
         while arriving:
             edges, messages = arriving.popleft()
             receivers = locals_[edges, table.destination[messages]]
-            wanted = (receivers + 1).astype(np.uint64) << np.uint64(32) | (messages + 1).astype(np.uint64)  # hashing.pair_key
-            yield take(edges, messages, receipts[np.searchsorted(keys, wanted)])
+            yield take(edges, messages, receipts[np.searchsorted(keys, pair_key(receivers, messages))])
 
     def _list_first_steps(self, table: StepTable) -> Iterator[tuple[Ints, Ints]]:
         """Yield the edges of events with their steps, and those of joint events once for each part."""

@@ -54,7 +54,7 @@ def queued_word(word: Any, position: Any) -> Any:
 
 @compiled
 def pair_key(local: Any, other: Any) -> Any:
-    """The key of a pair of ids, never 0."""
+    """The key of a pair of ids, never 0. Python code may pass two arrays of ids."""
     return (np.uint64(local + 1) << np.uint64(32)) | np.uint64(other + 1)
 
 
