@@ -2,6 +2,8 @@
 
 The interpreter is several hundred times slower, but starts immediately. All state is in the arrays that a loop is called with, so
 machine code can take over at any call. It does so when the interpreter has had a part of the time that the compiler would take.
+
+No index of an array may be negative: machine code does not count it from the end (indexing.py).
 """
 
 from __future__ import annotations
@@ -55,13 +57,14 @@ def primitive(function: Callable[..., Any]) -> Any:
 @cache
 def translate(function: Any) -> Any:
     """Return the twin of a marked function that runs as machine code, and calls the twins of others."""
-    if function in _PRIMITIVES:
-        from kubeproof.conformance.explore.compiled import intrinsics  # It imports numba.
+    from kubeproof.conformance.explore.compiled import indexing, intrinsics  # They import numba.
 
+    if function in _PRIMITIVES:
         return getattr(intrinsics, function.__name__)
     used = inspect.getclosurevars(function).globals
     twins = {name: translate(value) for name, value in used.items() if inspect.isfunction(value)}
-    return compiler(**_OPTIONS[function])(FunctionType(function.__code__, function.__globals__ | twins))
+    decorate = compiler(pipeline_class=indexing.Pipeline, **_OPTIONS[function])
+    return decorate(FunctionType(function.__code__, function.__globals__ | twins))
 
 
 @dataclass(slots=True)
