@@ -27,7 +27,7 @@ from kubeproof.conformance.explore.system import Model, Transition
 from kubeproof.conformance.explore.worker import FOUND_MAX, Report, Task, Worker
 from kubeproof.conformance.run.limits import LimitReached, Limits
 
-TASKS_MIN, TASKS_MAX = 8, 64
+TASKS_MIN, TASKS_MAX = 4, 32
 """The tasks for each worker in one round: more while no step is missing. Tables may grow between rounds."""
 PIECES_EACH, PIECE_MIN = 8, 1 << 11
 """Several workers share a level in so many pieces each that they finish together, but none has fewer rows than PIECE_MIN."""

@@ -11,8 +11,9 @@ from numpy.typing import NDArray
 
 from kubeproof.conformance.explore.compiled.tables import Ints, Marks
 
-CHUNK = 1 << 16
-PIECE = 1 << 14
+CHUNK = 1 << 17
+PIECE = 1 << 15
+"""The rows of one task. Whatever its size, each costs as much time in Python as expanding a thousand rows."""
 PACKED_MAX = (1 << 16) - 2
 
 

@@ -38,10 +38,8 @@ from kubeproof.conformance.explore.seen import Seen
 from kubeproof.conformance.explore.system import Model
 
 MISSING_AT_ONCE = 1 << 11
-FOUND_AT_ONCE = 1 << 15
-"""New states after which a worker stops so that tables may grow."""
-FOUND_MAX = 2 * FOUND_AT_ONCE
-"""No task has more new states."""
+FOUND_MAX = 1 << 16
+"""No task has more new states: a worker stops before that, so that tables may grow."""
 
 APART = 16
 """Numbers of 64 bits in two cache lines, which processors fetch together."""
@@ -105,13 +103,13 @@ class Worker:
         """Visit successors of the task's rows, which are at this depth, until it is done, or until tables must grow."""
         asks, steps, piece, rows = self._asks, known.table, task.piece, task.piece.rows(self._rows)
         asks.counts[:] = 0
-        most = len(self._batch.word)
+        most = max(FOUND_MAX, len(self._batch.word))
         room = frontier.room(self._number, most)
-        found = Found(room.rows[: FOUND_AT_ONCE + most], room.reached, room.parents, room.changed)
+        found = Found(room.rows[:most], room.reached, room.parents, room.changed)
         if len(self.taken) < len(steps.steps):
             self.taken = np.concatenate([self.taken, np.zeros(len(steps.steps) - len(self.taken), np.int64)])
         if self._world.numbered:
-            self._make_room_for_edges(FOUND_AT_ONCE + most)
+            self._make_room_for_edges(most)
         if known.events is not None and self._is_simple:
             count, stopped = expand_simple(
                 self._world,
@@ -196,7 +194,7 @@ def _most(model: Model) -> int:
 
 def _batch(model: Model, world: World) -> Batch:
     most = _most(model)
-    step, place, budget, is_built, chain_length, via, is_seen = (np.empty(most, np.int32) for _ in range(7))
+    step, place, budget, is_built, chain_length, via = (np.empty(most, np.int32) for _ in range(6))
     return Batch(
         row=np.empty(most, np.int64),
         step=step,
@@ -208,7 +206,6 @@ def _batch(model: Model, world: World) -> Batch:
         chain_length=chain_length,
         via=via,
         word=np.empty(most, np.uint64),
-        is_seen=is_seen,
         moves=np.empty((most, 4), np.int32),
         sums=_apart(world.images, np.uint64),
         queue=np.empty(SENDS_MAX * max(world.chain_max, world.components), np.int32),
@@ -222,7 +219,6 @@ def _successors(model: Model, world: World) -> Successors:
     return Successors(
         word=np.empty(most, np.uint64),
         origin=np.empty((most, len(ORIGIN_COLUMNS)), np.int32),
-        unseen=np.empty(most, np.int32),
         sums=_apart(world.images, np.uint64),
         known=np.empty(most, np.int32),
         dropped=np.empty(most, np.int32),

@@ -7,8 +7,9 @@ from typing import Any
 import numpy as np
 
 from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
+from kubeproof.conformance.explore.compiled.primitives import prefetch
 from kubeproof.conformance.explore.compiled.rows import contains, copy_without, insert, pad
-from kubeproof.conformance.explore.compiled.seen import add, find_or_add, first_slot, is_in_line
+from kubeproof.conformance.explore.compiled.seen import add, fetch_ahead, find_or_add, first_slot
 from kubeproof.conformance.explore.compiled.tables import (
     CHANGED_MANY,
     COMPONENT,
@@ -46,17 +47,16 @@ def keep_new(
 ) -> Any:
     """Record the fingerprints of a batch, and build the rows of new states. Returns the number of new states so far."""
     for entry in range(pending):
-        batch.is_seen[entry] = is_in_line(seen, batch.word[entry])
-    for entry in range(pending):
         if batch.is_built[entry]:
             for number in range(batch.chain_length[entry]):
                 taken[batch.chain[entry, number]] += 1
         else:
             taken[batch.step[entry]] += 1
     for entry in range(pending):
+        later = fetch_ahead(seen, batch.word, entry, pending)
+        if world.numbered:
+            prefetch(numbers, first_slot(seen.words, later))
         word = batch.word[entry]
-        if not world.numbered and batch.is_seen[entry]:
-            continue
         row = rows[batch.row[entry]]
         if world.exact:
             build_row(world, row, steps, batch, entry, found.rows[count])

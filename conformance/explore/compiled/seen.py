@@ -17,6 +17,8 @@ from kubeproof.conformance.explore.compiled.primitives import (
 from kubeproof.conformance.explore.compiled.tables import LINE, OVERHANG, SHORT_LINE, Fingerprints
 
 _FOUND, _LOW = np.uint64(0xFFFF), np.uint64(0xFFFFFFFF)
+AHEAD = 24
+"""So many look-ups take longer than a cache line needs to arrive from memory."""
 
 
 @compiled
@@ -35,18 +37,26 @@ def shortened(lines: Any, word: Any) -> Any:
     return (place >> np.uint64(32)) * np.uint64(LINE), (((place & _LOW) * np.uint64(255)) >> np.uint64(32)) + np.uint64(1)
 
 
-@compiled
-def fetch(seen: Fingerprints, word: Any) -> None:
-    """Fetch the cache line of a fingerprint, without waiting for it."""
-    if seen.lines.shape[0] > 0:
-        prefetch(seen.lines, shortened(seen.lines, word)[0])
-    else:
+@inlined
+def fetch_ahead(seen: Fingerprints, words: Any, entry: Any, count: Any) -> Any:
+    """Fetch the cache line of the fingerprint that comes AHEAD places after `entry`, without waiting. Returns that fingerprint.
+
+    A loop that does nothing but fetch is slower: the processor ignores some of its requests.
+    """
+    word = words[min(entry + AHEAD, count - 1)]
+    if seen.lines.shape[0] == 0:
         prefetch(seen.words, first_slot(seen.words, word))
+        return word
+    prefetch(seen.lines, shortened(seen.lines, word)[0])
+    nearer = words[min(entry + AHEAD // 2, count - 1)]
+    if not is_in_line(seen, nearer):  # Its line has arrived by now, and may be full.
+        prefetch(seen.words, first_slot(seen.words, nearer))
+    return word
 
 
 @compiled
 def is_in_line(seen: Fingerprints, word: Any) -> Any:
-    """Whether a fingerprint is in its first line. No branch depends on the answer, so that reads overlap."""
+    """Whether a fingerprint is in its first line."""
     if seen.lines.shape[0] > 0:
         line, high = shortened(seen.lines, word)
         return look_at_short_line(seen.lines, line, word, high) & _FOUND != 0

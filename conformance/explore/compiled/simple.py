@@ -13,9 +13,6 @@ Many successors are visited anyway. They are counted, but not looked up:
   number or by the network. Why no state is missed: let T be first found at some level. Of all steps to T from the level before,
   take one of the component with the highest number. If it were left out, the last two steps could change places, and a component
   with a higher number would take the last step to T. (Under symmetry, components have no fixed numbers, so nothing is left out.)
-
-The table of fingerprints is much larger than the processor's caches. The lines of a whole batch are therefore fetched in a loop
-of their own, in which the processor's look-ups of their pages overlap.
 """
 
 from __future__ import annotations
@@ -26,10 +23,9 @@ import numpy as np
 
 from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
 from kubeproof.conformance.explore.compiled.hashing import look_up, pair_key
-from kubeproof.conformance.explore.compiled.primitives import prefetch
 from kubeproof.conformance.explore.compiled.rows import ask, contains, fingerprint, note_dropped
 from kubeproof.conformance.explore.compiled.seen import add as add_to_seen
-from kubeproof.conformance.explore.compiled.seen import fetch, first_slot, is_in_line
+from kubeproof.conformance.explore.compiled.seen import fetch_ahead
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
     COST_SHIFT,
@@ -268,7 +264,6 @@ def keep_new(
     sends: Any,
     fingerprints: Any,
     origin: Any,
-    unseen: Any,
     pending: int,
     seen: Fingerprints,
     new_rows: Any,
@@ -279,17 +274,8 @@ def keep_new(
 ) -> int:
     """Record the fingerprints of a batch, and build the rows of new states. Returns the number of new states so far."""
     for entry in range(pending):
-        fetch(seen, fingerprints[entry])
-    few = 0
-    for entry in range(pending):
+        fetch_ahead(seen, fingerprints, entry, pending)
         taken[max(origin[entry, STEP], 0)] += 1
-        unseen[few] = entry
-        few += not is_in_line(seen, fingerprints[entry])
-    if seen.lines.shape[0] > 0:
-        for at in range(few):
-            prefetch(seen.words, first_slot(seen.words, fingerprints[unseen[at]]))
-    for at in range(few):
-        entry = unseen[at]
         if add_to_seen(seen, fingerprints[entry]):
             row, new = rows[origin[entry, ROW]], new_rows[count]
             new[components] = origin[entry, LEFT]

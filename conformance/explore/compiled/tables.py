@@ -19,7 +19,8 @@ LINE = 8
 """The number of words in a cache line."""
 SHORT_LINE = 12
 """The number of shortened fingerprints in a cache line."""
-BATCH = 256
+BATCH = 1 << 12
+"""Successors that are looked up together. Look-ups push the tables of steps out of the caches, so the two take long turns."""
 # Limits for one local state and for one step. Batches have room for a row in which all components reach them.
 EVENTS_MAX = 64
 SENDS_MAX = 64
@@ -106,8 +107,7 @@ class Batch(NamedTuple):
 
     They are reached from `row` by `step` (0: the network drops or duplicates a message); `place` is the index of the message that
     is consumed, dropped or duplicated, -1 for none. Successors with further changes have their row in `built` already
-    (`is_built`), and `chain` has all of their local steps. `via` describes the edge. `is_seen` is whether the first look finds
-    the fingerprint.
+    (`is_built`), and `chain` has all of their local steps. `via` describes the edge.
 
     The other fields are work space for the current row: `moves` are the candidates (step, place, remaining budget, via), `sums`
     the sums of its images, `queue` messages to be delivered, `dropped` the cost of each step that a bound or budget has dropped,
@@ -124,7 +124,6 @@ class Batch(NamedTuple):
     chain_length: Ints
     via: Ints
     word: Words
-    is_seen: Ints
     moves: Ints
     sums: Words
     queue: Ints
@@ -156,14 +155,13 @@ REACHED_BY, ROOM_SHIFT, NEW_SHIFT, NEW_MAX = 63, 6, 7, 9
 class Successors(NamedTuple):
     """Successors whose fingerprints are about to be looked up: `word` has these, `origin` what their rows are built from.
 
-    Columns of `origin`: the parent, the local step, the place of its message (-1: none), and the remaining budget. `unseen` lists
-    those that the first look does not find. The other fields are work space for the current row: the `sums` of its images, the
-    steps to `known` successors, which need no look, the costs of `dropped` steps, and the numbers of both (`tally`).
+    Columns of `origin`: the parent, the local step, the place of its message (-1: none), and the remaining budget. The other
+    fields are work space for the current row: the `sums` of its images, the steps to `known` successors, which need no look, the
+    costs of `dropped` steps, and the numbers of both (`tally`).
     """
 
     word: Words
     origin: Ints
-    unseen: Ints
     sums: Words
     known: Ints
     dropped: Ints

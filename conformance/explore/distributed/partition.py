@@ -20,10 +20,10 @@ from kubeproof.conformance.explore.judge import Combinations, Question
 from kubeproof.conformance.explore.moves import KnownMoves, KnownSteps
 from kubeproof.conformance.explore.seen import Seen
 from kubeproof.conformance.explore.system import JointEvent, Model, System
-from kubeproof.conformance.explore.worker import FOUND_AT_ONCE, Task, Worker
+from kubeproof.conformance.explore.worker import FOUND_MAX, Task, Worker
 from kubeproof.conformance.run.limits import Limits
 
-TASKS_AT_ONCE = 8
+TASKS_AT_ONCE = 4
 """Pieces of the level that are expanded before missing steps are reported."""
 SENT_MAX = 1 << 22
 """Successors that a worker remembers to have sent: their owners need not see them again."""
@@ -106,7 +106,7 @@ class Partition:
         result = Expanded(True, [], 0, [])
         later: list[Task] = []
         for _ in range(min(TASKS_AT_ONCE, len(self._tasks))):
-            self._sent.make_room(self._sent_count + 2 * FOUND_AT_ONCE)
+            self._sent.make_room(self._sent_count + FOUND_MAX)
             report = self._worker.expand(self._tasks.popleft(), known, self._sent, self._made, self._depth)
             self._sent_count += report.found
             later += report.left
