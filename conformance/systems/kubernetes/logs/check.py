@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import closing
+from contextlib import closing, nullcontext
 from functools import partial
 from itertools import chain, islice
 from typing import TYPE_CHECKING
@@ -18,9 +18,10 @@ from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
 from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
 from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.reading import Sorted
-from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Settings, rules_for_logs
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.sources import Sources, source
+from kubeproof.conformance.systems.kubernetes.logs.tallies import Settings
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import judged, with_invariants
 from kubeproof.conformance.systems.kubernetes.logs.watches import StreamReader
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluster
@@ -32,6 +33,8 @@ IN_MEMORY = 64 << 20
 """The bytes of sightings that do not wait on disk. The history, which takes them over, keeps as much of a long log."""
 STEP = 500
 """After so many facts the history forgets old versions. What it remembers must not depend on how the logs were read."""
+FEW_EVENTS = 5000
+"""For so few, a worker for the rules about controllers would save less time than a user notices."""
 
 
 def judge_recordings(
@@ -46,7 +49,7 @@ def judge_recordings(
     """Check files that belong to one history. Their blocks may end inside of a line.
 
     `cache_lag_s`, `scheduler_profiles` and `rules` are the Settings of the rules about controllers. Long audit logs are read by
-    `jobs` processes.
+    `jobs` processes, and then checked by two.
     """
     settings = Settings(rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
     judge = Judge([*map(_rule_for, invariants)], settings)
@@ -59,7 +62,6 @@ def judge_recordings(
         else:
             with without_collector():
                 _take_all(judge, files, jobs, limits)
-        judge.end()
     except Malformed as error:
         raise InvalidInput(*files.place(error.place), str(error)) from error
     result = with_invariants(judged(judge, files, components), judge, files, [each.name for each in invariants])
@@ -81,9 +83,12 @@ def _take_all(judge: Judge, files: Sources, jobs: int, limits: Limits) -> None:
     files.read(judge.context, facts, jobs, limits)
     judge.begin(chain.from_iterable(facts.timed))
     versioned = chain.from_iterable(facts.versioned)
-    while block := list(islice(versioned, STEP)):
-        limits.check()
-        judge.take(block)
+    is_long = jobs > 1 and files.events > FEW_EVENTS
+    with judge.controllers.use_worker(limits.check) if is_long else nullcontext():
+        while block := list(islice(versioned, STEP)):
+            limits.check()
+            judge.take(block)
+        judge.end()
 
 
 def _follow(judge: Judge, files: Sources) -> None:
@@ -94,4 +99,5 @@ def _follow(judge: Judge, files: Sources) -> None:
                 if isinstance(fact, Sighting):
                     judge.follow(fact)
             if any(judge.findings.found.values()):
-                return
+                break
+    judge.end()

@@ -8,7 +8,7 @@ from typing import Any, TypedDict
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.notices import Changed
 from kubeproof.conformance.systems.kubernetes.logs.objects import KINDS
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at
 from kubeproof.conformance.systems.kubernetes.objects.states import Key
@@ -51,20 +51,20 @@ _decode_spec = lru_cache(maxsize=1024)(msgspec.json.Decoder().decode)
 """Most writes leave the spec as it is, so their versions share it."""
 
 
-def decode_version(version: Version, key: Key, old: Object | None, request: facts.Request | None) -> Object | None:
+def decode_version(version: Changed, key: Key, old: Object | None) -> Object | None:
     """Return the object of a version, or None if the logs do not have it. `old` is the one before it."""
-    sighting = version.fullest
-    if not sighting.content or sighting.form == facts.REDUCED:
+    request = version.request
+    if not version.content or version.form == facts.REDUCED:
         return _scale(old, version.at, request.replicas) if old and request and request.replicas is not None else None
-    value: Object = _decode(sighting.content)
+    value: Object = _decode(version.content)
     metadata = value.setdefault("metadata", {})
     metadata["namespace"], metadata["name"] = key
-    metadata["uid"] = version.life.uid
+    metadata["uid"] = version.uid
     if "ownerReferences" in metadata and not all(
         isinstance(owner.get("uid"), str) and isinstance(owner.get("kind"), str) for owner in metadata["ownerReferences"] or ()
     ):
         raise msgspec.ValidationError("metadata.ownerReferences: expected a kind and a uid in each")
-    if sighting.form == facts.PARTIAL:
+    if version.form == facts.PARTIAL:
         # The garbage collector and the namespace controller write and receive only metadata.
         if old is None or request is None or request.subresource:
             return None
@@ -72,8 +72,8 @@ def decode_version(version: Version, key: Key, old: Object | None, request: fact
         return old | {"metadata": metadata} if has_same_spec else None
     if "spec" in value:
         value["spec"] = _decode_spec(bytes(value["spec"]))
-    if "kind" not in value and version.life.resource in KINDS:  # the items of a list have none
-        value["kind"] = KINDS[version.life.resource].name
+    if "kind" not in value and version.resource in KINDS:  # the items of a list have none
+        value["kind"] = KINDS[version.resource].name
     return value
 
 

@@ -8,7 +8,7 @@ from math import inf
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
-from kubeproof.conformance.systems.kubernetes.objects.fields import name, uid
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, uid
 from kubeproof.conformance.systems.kubernetes.objects.states import IN, OF, ON, Key, Store, Unrecorded, Version
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 
@@ -38,6 +38,16 @@ class RecordedStore(Store):
         self._new: defaultdict[str, set[Key]] = defaultdict(set)
         """Those of these that were created in the logs. The others belong to nothing that was."""
         self._resolved: deque[tuple[float, str, Key]] = deque()
+        self._lines: dict[tuple[str, str], tuple[int, str]] = {}
+        """The place and the kind of each version that a cache may have, by UID and resourceVersion."""
+
+    def note_line(self, kind: str, value: Object, place: int) -> None:
+        """A line has this version of an object."""
+        self._lines[_identify(value)] = place, kind
+
+    def find_line(self, value: Object) -> tuple[int, str] | None:
+        """Return the place and the kind of a version that a cache may have."""
+        return self._lines.get(_identify(value))
 
     def note_creation(self, write: Write) -> None:
         """The logs have everything that belongs to a new object."""
@@ -93,6 +103,8 @@ class RecordedStore(Store):
         Store.forget(self, version)
         write = version.write
         self.revision = write.revision or self.revision
+        if write.old is not None and (write.new is None or _identify(write.new) != _identify(write.old)):
+            self._lines.pop(_identify(write.old), None)
         while self._resolved and self._resolved[0][0] <= version.number:
             until, kind, key = self._resolved.popleft()
             if self._uncertain[kind].get(key) == until:
@@ -101,6 +113,11 @@ class RecordedStore(Store):
             self._created.discard((OF, uid(write.value)))
             if write.kind in _INDEXES:
                 self._created.discard((_INDEXES[write.kind], name(write.value)))
+
+
+def _identify(value: Object) -> tuple[str, str]:
+    metadata = value["metadata"]
+    return metadata["uid"], metadata.get("resourceVersion", "")
 
 
 class Completeness:
@@ -136,6 +153,7 @@ class Completeness:
         else:
             self._last = min(self._last, self._last_common if now >= end else 0)
 
-    def spans(self, first: int, last: int) -> bool:
-        """Whether the audit logs have every request between two revisions."""
-        return self._first <= first and last <= self._last
+    @property
+    def span(self) -> tuple[float, float]:
+        """The revisions between which the audit logs have every request."""
+        return self._first, self._last

@@ -33,9 +33,10 @@ from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
 from kubeproof.conformance.systems.kubernetes.logs.properties import Findings
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited, Context
 from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
-from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Controllers, Settings
+from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Controllers
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.streams import Stream, Streams
+from kubeproof.conformance.systems.kubernetes.logs.tallies import Settings
 
 Methods = list[Callable[..., None]]
 _FULLNESS = {PARTIAL: 0, REDUCED: 1}

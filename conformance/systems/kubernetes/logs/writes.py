@@ -6,15 +6,14 @@ from collections.abc import Callable, Sequence
 from functools import cache
 
 from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import time_text
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks, time_text
 from kubeproof.conformance.systems.kubernetes.logs.decoding import decode_version
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
 from kubeproof.conformance.systems.kubernetes.logs.gaps import Completeness, RecordedStore
-from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, KINDS, Pod, version_of
-from kubeproof.conformance.systems.kubernetes.logs.sequence import Sequencer
-from kubeproof.conformance.systems.kubernetes.objects import history as of_rules
+from kubeproof.conformance.systems.kubernetes.logs.notices import Changed, Vanished
+from kubeproof.conformance.systems.kubernetes.logs.objects import KINDS, version_of
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, at, finalizers, has_ended, is_deleted, node_of, uid
+from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.states import IN, Key
 from kubeproof.conformance.systems.kubernetes.objects.writes import (
     BINDS,
@@ -29,8 +28,6 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import (
 from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE
 from kubeproof.impl.apiserver.messages import Request
 
-UNREAD = frozenset({EVENTS, "leases"})
-"""Most writes are of these, and no rule that needs nothing but writes reads them."""
 METHODS = {"create": "POST", "update": "PUT", "patch": "PATCH", "delete": "DELETE", "deletecollection": "DELETE"}
 _DELETION = DELETES, REMOVES
 _CHANGES = {
@@ -51,15 +48,14 @@ class Writes:
 
     def __init__(
         self,
-        logs: History,
-        history: of_rules.History,
+        clocks: Clocks,
+        history: History,
         check: Callable[[Write, int], None],
         skip: Callable[[str, str, Sequence[str]], None],
     ) -> None:
         assert isinstance(history.store, RecordedStore)
-        self._logs, self._history, self._store, self._check, self._skip = logs, history, history.store, check, skip
-        self.completeness = Completeness(logs.clocks, history.store)
-        self.sequencer = Sequencer(logs, self._try_version, self._try_outcome)
+        self._history, self._store, self._check, self._skip = history, history.store, check, skip
+        self.completeness = Completeness(clocks, history.store)
         self._inferred: dict[str, Outcome] = {}
         """By UID, the response from which the latest version of an object is inferred."""
         self.deleting_until = 0.0
@@ -67,39 +63,28 @@ class Writes:
         self._begin = 0
         """The first revision that a request in the audit logs has certainly made."""
 
-    def take_version(self, version: Version) -> None:
-        """Take the next version of any object."""
-        if version.write is not None and version.write.is_new:
-            self.sequencer.pass_write(version.write)
-        if version.life.resource not in UNREAD:
-            self.sequencer.take_version(version)
-        if version.change == facts.DELETED and version.write is not None and _hides_a_step(version):
-            life, request = version.life, version.write
-            if request.sender and self._logs.clocks.has_write_since(request):
-                self.sequencer.take_outcome(Outcome(request.ended, request, facts.REMOVED, life.resource, life.name, life.uid))
-
-    def take_outcome(self, outcome: Outcome) -> None:
-        """Take the next response without a version."""
-        may_have_written = outcome.request.verb != "get" and outcome.result in (*facts.SUCCESSES, facts.UNKNOWN)
-        if may_have_written and outcome.request.sender and outcome.resource not in UNREAD:
-            self.sequencer.take_outcome(outcome)
-
-    def take_absence(self, life: Life) -> None:
-        """An object may be absent, although no log has its deletion."""
-        if life.absence is not None and life.removal is None and life.resource not in UNREAD:
-            self.sequencer.later(lambda: self._remove(life))
-
-    def _try_version(self, version: Version, request: facts.Request | None) -> None:
+    def take_version(self, version: Changed) -> None:
+        """Add the write that has made a version."""
+        self._history.now = version.time
         try:
-            self._add_version(version, request)
+            self._add_version(version, version.request)
         except UNREADABLE:
-            self._note_unreadable(version.life.resource, version.life.name)
+            self._note_unreadable(version.resource, version.name)
 
-    def _try_outcome(self, outcome: Outcome) -> None:
+    def take_outcome(self, outcome: Outcome, time: float) -> None:
+        """Add the write that a response without a version implies."""
+        self._history.now = time
         try:
             self._infer(outcome)
         except UNREADABLE:
             self._note_unreadable(outcome.resource, outcome.name)
+
+    def take_absence(self, absent: Vanished) -> None:
+        """Remove an object whose deletion is in no log."""
+        key = _key(absent.name)
+        old = self._latest(absent.resource, key)
+        if old is not None and uid(old) == absent.uid:
+            self._remove_unseen(absent.resource, key, old, is_watched=False)
 
     def _note_unreadable(self, kind: str, name: str) -> None:
         """Other properties need fewer fields, so the logs stay valid."""
@@ -109,7 +94,6 @@ class Writes:
     def _infer(self, outcome: Outcome) -> None:
         key = _key(outcome.name)
         old = self._latest(outcome.resource, key)
-        self._history.now = self.sequencer.now
         if outcome.result == facts.ACCEPTED:  # the audit policy omits its bodies
             self._skip_request(outcome.resource, outcome.request)
             self._store.doubt(outcome.resource, key, is_new=outcome.request.verb == "create")
@@ -126,40 +110,39 @@ class Writes:
                 if outcome.result != facts.BOUND:
                     self.deleting_until = max(self.deleting_until, outcome.ended)
 
-    def _add_version(self, version: Version, request: facts.Request | None) -> None:
-        life = version.life
-        kind, key, old = life.resource, _key(life.name), None
-        self._history.now = self.sequencer.now
-        self.completeness.pass_version(version.at, self.sequencer.now)
+    def _add_version(self, version: Changed, request: facts.Request | None) -> None:
+        kind, key, old = version.resource, _key(version.name), None
+        self.completeness.pass_version(version.at, version.time)
         if latest := self._store.latest[kind].get(key):
             old = latest.write.new
-        if old is not None and life.uid not in ("", old["metadata"]["uid"]):
-            self._remove_unseen(kind, key, old, is_watched=bool(version.streams))
+        if old is not None and version.uid not in ("", old["metadata"]["uid"]):
+            self._remove_unseen(kind, key, old, is_watched=version.is_watched)
             old = None
         if old is None and self._was_added(version):
             return  # its removal was inferred too early
         new = None
-        if version.change != facts.DELETED and (new := decode_version(version, key, old, request)) is None:
+        if version.change != facts.DELETED and (new := decode_version(version, key, old)) is None:
             self._add_without_content(version, request, old)
-        elif old is not None:
+            return
+        if new is not None:
+            self._store.note_line(kind, new, version.place)
+        if old is not None:
             self._add_change(version, request, old, new)
         elif version.change != facts.ADDED:
             self._add_first(version, request, new)
         else:
-            if request is None and not version.streams:
+            if request is None and not version.is_watched:
                 self._note_gap(kind, key)
             self._add(kind, None, new, request, version.place, version.at)
 
-    def _was_added(self, version: Version) -> bool:
+    def _was_added(self, version: Changed) -> bool:
         """Whether the history has had an earlier version of this object, even if it has forgotten that."""
-        before, life = version.before, version.life
-        was_whole = before is not None and before.life is life and before.is_whole
-        return (life.resource, life.uid) in self._store.keys or (
-            was_whole and not self._store.is_unknown(life.resource, _key(life.name))
-        )
+        if (version.resource, version.uid) in self._store.keys:
+            return True
+        return version.follows_whole and not self._store.is_unknown(version.resource, _key(version.name))
 
-    def _add_change(self, version: Version, request: facts.Request | None, old: Object, new: Object | None) -> None:
-        kind, name, outcome = version.life.resource, version.life.name, None
+    def _add_change(self, version: Changed, request: facts.Request | None, old: Object, new: Object | None) -> None:
+        kind, name, outcome = version.resource, version.name, None
         if (rival := version.rival) is not None and request is not None and rival.sender and not request.is_new:
             is_deletion = Write("", kind, old, new).change in _DELETION
             request = rival if (rival.verb == "delete") == is_deletion else request
@@ -173,12 +156,12 @@ class Writes:
             self._inferred[uid(new)] = inferred
             self._skip(kind, request.sender if request else "", (UPDATES,))
             return
-        if (outcomes := self.sequencer.find_outcomes(kind, name)) and (request is None or request.verb != "delete"):
-            outcome = _find_cause(Write("", kind, old, new), outcomes, has_request=request is not None)
+        if version.outcomes and (request is None or request.verb != "delete"):
+            outcome = _find_cause(Write("", kind, old, new), version.outcomes, has_request=request is not None)
         if outcome is not None:
             self._add(kind, old, new, outcome.request, version.place, version.at, outcome.result != facts.UNKNOWN)
             return
-        if not version.streams and not _is_explained(version, request, old, new, is_inferred=inferred is not None):
+        if not version.is_watched and not _is_explained(version, request, old, new, is_inferred=inferred is not None):
             if version_of(old["metadata"].get("resourceVersion", "")) < self._begin:  # it may have changed before the logs begin
                 self._store.doubt(kind, _key(name), self._history.count + 1)
             else:
@@ -188,10 +171,10 @@ class Writes:
         else:
             self._add(kind, old, new, request, version.place, version.at)
 
-    def _add_without_content(self, version: Version, request: facts.Request | None, old: Object | None) -> None:
+    def _add_without_content(self, version: Changed, request: facts.Request | None, old: Object | None) -> None:
         """etcd's events and reduced objects only say that something has changed. A response may say what."""
-        kind, key = version.life.resource, _key(version.life.name)
-        outcomes = self.sequencer.find_outcomes(kind, version.life.name)
+        kind, key = version.resource, _key(version.name)
+        outcomes = version.outcomes
         for outcome in [each for each in outcomes if each.result in _EFFECTS]:
             if old and not request and (new := _with_effect(old, outcome) or _marked(old, outcome, 0)) is not old:
                 self._add(kind, old, new, outcome.request, outcome.request.place, version.at)
@@ -201,13 +184,13 @@ class Writes:
         self._store.doubt(kind, key, is_new=version.change == facts.ADDED)
         if request is not None or outcomes:
             self._skip_request(kind, request or outcomes[0].request)
-        elif version.streams and kind in KINDS:  # etcd also has keys that are no objects
+        elif version.is_watched and kind in KINDS:  # etcd also has keys that are no objects
             self._skip_request(kind, None)
 
-    def _add_first(self, version: Version, request: facts.Request | None, new: Object | None) -> None:
+    def _add_first(self, version: Changed, request: facts.Request | None, new: Object | None) -> None:
         """The object is older than the logs, or they lack its creation."""
-        kind, key = version.life.resource, _key(version.life.name)
-        if request is not None or version.streams:
+        kind, key = version.resource, _key(version.name)
+        if request is not None or version.is_watched:
             self._skip_request(kind, request)
         should_be_known = kind in self._store.listed or self._store.is_created(IN, key[0])
         if request is not None and should_be_known:
@@ -253,12 +236,6 @@ class Writes:
             return SCHEDULER
         return "kube-apiserver" if write.new is None and self._begin and _goes_without_request(write.kind) else ""
 
-    def _remove(self, life: Life) -> None:
-        key = _key(life.name)
-        old = self._latest(life.resource, key)
-        if old is not None and uid(old) == life.uid and not self.sequencer.find_outcomes(life.resource, life.name):
-            self._remove_unseen(life.resource, key, old, is_watched=False)
-
     def _remove_unseen(self, kind: str, key: Key, old: Object, is_watched: bool) -> None:
         if not is_deleted(old) and not is_watched and not _goes_without_request(kind):
             self._note_gap(kind, key)
@@ -284,12 +261,6 @@ class Writes:
 def _key(name: str) -> Key:
     namespace, _, own = name.partition("/")
     return namespace, own
-
-
-def _hides_a_step(removal: Version) -> bool:
-    """Whether a deletion has marked a pod before it removed it, in a version that no log has, but controllers observe."""
-    pod = removal.before.object if removal.before else None
-    return type(pod) is Pod and not pod.metadata.deletion_timestamp and not removal.streams
 
 
 def _goes_without_request(kind: str) -> bool:
@@ -332,15 +303,14 @@ def _make_request(verb: str, subresource: str) -> Request:
     return Request(METHODS.get(verb, ""), f"/{subresource}")
 
 
-def _is_explained(version: Version, request: facts.Request | None, old: Object, new: Object | None, *, is_inferred: bool) -> bool:
+def _is_explained(version: Changed, request: facts.Request | None, old: Object, new: Object | None, *, is_inferred: bool) -> bool:
     """Whether a request alone can have made a version of the one before it."""
     if request is None:
-        return is_inferred or (new is None and _goes_without_request(version.life.resource))
+        return is_inferred or (new is None and _goes_without_request(version.resource))
     if request.verb == "update" and request.expected and not is_inferred:
         return bool(old["metadata"].get("resourceVersion") == str(request.expected))
     if request.verb == "delete" or new is None:
-        pod = version.object
-        return type(pod) is not Pod or (pod.spec.node_name, pod.status.phase) == (node_of(old), at(old, "status", "phase") or "")
+        return version.node_and_phase in (None, (node_of(old), at(old, "status", "phase") or ""))
     steps: int = new["metadata"].get("generation", 0) - old["metadata"].get("generation", 0)
-    is_same = is_deleted(old) == is_deleted(new) and (type(version.object) is not Pod or node_of(old) == node_of(new))
+    is_same = is_deleted(old) == is_deleted(new) and (version.node_and_phase is None or node_of(old) == node_of(new))
     return is_same and steps <= is_inferred + (request.subresource != "status")

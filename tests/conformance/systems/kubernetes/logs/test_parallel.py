@@ -15,7 +15,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run import ndjson
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs import exports, parallel, pieces
+from kubeproof.conformance.systems.kubernetes.logs import check, exports, parallel, pieces
 from kubeproof.conformance.workers.processes import Processes, processes
 from tests.conformance.systems.kubernetes.logs.test_exports import ENVELOPES, election, lines, without_bodies
 from tests.recorded import TESTDATA, needs_recordings
@@ -39,6 +39,7 @@ def adopted(monkeypatch):
 
     monkeypatch.setattr(parallel.ParallelReader, "_adopt", count)
     monkeypatch.setattr(parallel, "FEW_PIECES", 1)
+    monkeypatch.setattr(check, "FEW_EVENTS", 0)
     monkeypatch.setattr(pieces, "PIECE_BYTES", 3000)
     monkeypatch.setattr(ndjson, "BLOCK_BYTES", 2000)
     monkeypatch.setattr(exports, "BATCH", 2)

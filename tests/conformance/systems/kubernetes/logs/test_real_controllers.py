@@ -29,8 +29,8 @@ def audit_logs(servers=SERVERS):
     return read(*[f"audit-{server}" for server in servers])
 
 
-def check(files):
-    return judge_recordings([Recording(name, iter([text])) for name, text in files.items()], Limits())
+def check(files, jobs=1):
+    return judge_recordings([Recording(name, iter([text])) for name, text in files.items()], Limits(), jobs=jobs)
 
 
 def without_surge(files):
@@ -49,9 +49,11 @@ def test_the_real_components_keep_the_rules(watches):
     assert sum(verdict is Verdict.HOLDS for id_, verdict in found.properties.items() if id_ in RULES) >= 20
 
 
-def test_a_rollout_beyond_its_surge_is_found_at_its_line():
+@pytest.mark.parametrize("jobs", [1, 2])
+def test_a_rollout_beyond_its_surge_is_found_at_its_line(monkeypatch, jobs):
+    monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.logs.check.FEW_EVENTS", 0)
     files = without_surge(audit_logs())
-    violation = check(files).violations[0]
+    violation = check(files, jobs).violations[0]
     file, line, _ = violation.evidence[0]
     event = json.loads(files[file].splitlines()[line - 1])
     assert (violation.property, event["objectRef"]["resource"]) == ("surge_is_kept", "replicasets")
