@@ -1,7 +1,7 @@
 """`kubeproof`: the group of all commands, and the exit codes.
 
-Each command is a module of this folder. Engines are imported only when their command runs, so that `kubeproof --help` starts
-fast.
+Each command is in a module of this folder, which is imported when it is needed. Engines are imported only when their command
+runs, so that `kubeproof --help` starts fast.
 """
 
 from __future__ import annotations
@@ -9,33 +9,14 @@ from __future__ import annotations
 import difflib
 import os
 import sys
+from collections import UserDict
+from importlib import import_module
 from itertools import chain
+from typing import Any
 
 import click
 
-from kubeproof.conformance.cli.adapters import adapters
-from kubeproof.conformance.cli.bugs import bugs
-from kubeproof.conformance.cli.check import check
-from kubeproof.conformance.cli.compare import compare
-from kubeproof.conformance.cli.conform import conform
-from kubeproof.conformance.cli.doctor import doctor
-from kubeproof.conformance.cli.envtest import envtest
-from kubeproof.conformance.cli.explore import explore
-from kubeproof.conformance.cli.failover_time import failover_time
-from kubeproof.conformance.cli.init import init
-from kubeproof.conformance.cli.interaction import interaction
-from kubeproof.conformance.cli.manifests import manifests
-from kubeproof.conformance.cli.operator import operator
 from kubeproof.conformance.cli.output import INTERNAL_ERROR
-from kubeproof.conformance.cli.prove import prove, spec
-from kubeproof.conformance.cli.record import record
-from kubeproof.conformance.cli.recorder import recorder
-from kubeproof.conformance.cli.replay import replay
-from kubeproof.conformance.cli.schedule import schedule
-from kubeproof.conformance.cli.serve import serve
-from kubeproof.conformance.cli.show import export, report, show
-from kubeproof.conformance.cli.simulate import simulate
-from kubeproof.conformance.cli.verify import verify
 from kubeproof.conformance.report.results import COLOURED, printable
 from kubeproof.conformance.run.terminal import escape_standard_streams
 from kubeproof.conformance.run.verdict import InvalidInput
@@ -46,26 +27,15 @@ READER_GONE = 141
 """The exit code that shells report after SIGPIPE. With 1 it would look like a violation."""
 GROUPS = {
     "Your system": (
-        init,
-        verify,
-        manifests,
-        operator,
-        conform,
-        check,
-        report,
-        record,
-        recorder,
-        schedule,
-        failover_time,
-        compare,
-        replay,
-        show,
-        export,
+        *("init", "verify", "manifests", "operator", "conform", "check", "report", "record", "recorder", "schedule"),
+        *("failover-time", "compare", "replay", "show", "export"),
     ),
-    "The reference": (explore, simulate, prove, spec, bugs, serve, envtest),
-    "Working on kubeproof": (adapters, interaction, doctor),
+    "The reference": ("explore", "simulate", "prove", "spec", "bugs", "serve", "envtest"),
+    "Working on kubeproof": ("adapters", "interaction", "doctor"),
 }
 """The commands, as `--help` lists them."""
+MODULES = {"spec": "prove", "report": "show", "export": "show"}
+"""The other commands have a module of their own name."""
 
 
 def main() -> None:
@@ -101,6 +71,17 @@ class _ReaderGone(Exception):
     """The reader of the output has closed it, as in `kubeproof check ... | head`."""
 
 
+class _ImportedOnUse(UserDict[str, Any]):
+    """The commands by their names."""
+
+    def __getitem__(self, name: str) -> click.Command:
+        if name not in self.data:
+            raise KeyError(name)
+        function = name.replace("-", "_")
+        command: click.Command = getattr(import_module(f"{__package__}.{MODULES.get(name, function)}"), function)
+        return command
+
+
 class _Commands(click.Group):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if args[:1] == ["help"]:  # as in git and kubectl
@@ -120,18 +101,21 @@ class _Commands(click.Group):
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
         widest = max(map(len, self.commands))
-        for title, commands in GROUPS.items():
+        for title, names in GROUPS.items():
             with formatter.section(title):
-                formatter.write_dl([(f"{each.name:{widest}}", each.get_short_help_str(sys.maxsize)) for each in commands])
+                formatter.write_dl([(f"{name:{widest}}", self.commands[name].get_short_help_str(sys.maxsize)) for name in names])
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
-        close = difflib.get_close_matches(args[0], self.commands, 1)
-        if close and args[0] not in self.commands:
+        if args[0] not in self.commands and (close := difflib.get_close_matches(args[0], self.commands, 1)):
             ctx.fail(f"No such command {args[0]!r}. Did you mean {close[0]}?")
         return super().resolve_command(ctx, args)
 
 
-@click.group(cls=_Commands, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120})
+@click.group(
+    cls=_Commands,
+    commands=_ImportedOnUse(dict.fromkeys(chain(*GROUPS.values()))),
+    context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 120},
+)
 @click.version_option(package_name="kubeproof")
 def cli() -> None:
     """A model checker and conformance harness for Kubernetes: workloads, operators, control planes and Raft.
@@ -149,7 +133,3 @@ def cli() -> None:
 
     Exit codes: 0 holds, 1 violated, 2 unknown (a limit, or too little data), 3 invalid input, 4 internal error.
     """
-
-
-for command in chain(*GROUPS.values()):
-    cli.add_command(command)

@@ -1,9 +1,13 @@
 """`kubeproof verify --shipped` prints a line for each group, and then what does not hold."""
 
 import json
+from importlib import import_module
+from pkgutil import iter_modules
 
+import click
 import pytest
 
+from kubeproof.conformance import cli as package
 from kubeproof.conformance.cli.groups import print_groups
 from kubeproof.conformance.cli.main import GROUPS, cli
 from kubeproof.conformance.cli.output import Report
@@ -38,7 +42,11 @@ def test_json_has_every_part(capsys):
 
 
 def test_the_help_lists_each_command_once():
-    assert sorted(command.name for commands in GROUPS.values() for command in commands) == sorted(cli.commands)
+    modules = [import_module(f"kubeproof.conformance.cli.{each.name}") for each in iter_modules(package.__path__)]
+    defined = {each for module in modules for each in vars(module).values() if isinstance(each, click.Command)} - {cli}
+    nested = {each for group in defined for each in getattr(group, "commands", {}).values()}
+    assert sorted(name for names in GROUPS.values() for name in names) == sorted(each.name for each in defined - nested)
+    assert all(command.name == name for name, command in cli.commands.items())
 
 
 @pytest.mark.parametrize("command", [[], ["explore"], ["record", "etcd"]])
