@@ -30,7 +30,7 @@ Key = tuple[str, str]
 IN, OF, ON = "in", "of", "on"
 """The indexes of objects: by the name of their namespace, the UID of each owner, and the name of their node."""
 REPELS = "repels"
-"""The index of bound pods with a required anti-affinity for a larger domain than their node. It has one value."""
+"""The index of bound pods with a required anti-affinity: by their node, and under "" if it is for a larger domain."""
 UNSETTLED = "unsettled"
 """The index of the pods of each Job that run or have a finalizer. It may have thousands of others."""
 
@@ -150,6 +150,8 @@ def _entries(kind: str, value: Object) -> set[Hashable]:
     if node := node_of(value):
         entries.add((kind, ON, node))
         terms = items(value, "spec", "affinity", "podAntiAffinity", REQUIRED) if kind == "pods" else []
+        if terms:
+            entries.add((kind, REPELS, node))
         if any(term["topologyKey"] != HOSTNAME for term in terms):
             entries.add((kind, REPELS, ""))
     if _is_unsettled(kind, value) and any(owner["kind"] == "Job" for owner in owners(value)):
@@ -222,6 +224,12 @@ class Objects:
     def repelling_pods(self) -> list[Object]:
         """Return the pods whose required anti-affinity reaches beyond their node, and perhaps others."""
         return self._select("pods", REPELS, "")
+
+    def repelling_on_node(self, node: str) -> list[Object]:
+        """Return the pods of a node that have a required anti-affinity, and perhaps others of that node."""
+        self._store.require("pods", ON, node)
+        pods = self._read("pods", self._store.index.get(("pods", REPELS, node), ()))
+        return [pod for pod in pods if node_of(pod) == node]
 
     def within(self, its_namespace: str) -> list[Object]:
         """Return the objects of all kinds in a namespace."""

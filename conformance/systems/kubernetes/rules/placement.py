@@ -257,10 +257,7 @@ def share_a_domain(key: str, node: Object, other: Object | None) -> bool:
 def _rivals(pod: Object, node: Object, cache: Cache) -> Iterator[Object]:
     """Yield the pods that a pod may repel, or that may repel it. The domain of a host name is taken to be one node."""
     terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
-    neighbours = cache.pods.on_node("pods", name(node))
-    yield from _placed(
-        [other for other in neighbours if terms or "podAntiAffinity" in (other["spec"].get("affinity") or ())], pod
-    )
+    yield from cache.find_neighbours(pod, node) if terms else _placed(cache.pods.repelling_on_node(name(node)), pod)
     for term in terms:
         if term["topologyKey"] != HOSTNAME:
             yield from cache.find_peers(pod, term)
