@@ -15,7 +15,7 @@ R_co = TypeVar("R_co", covariant=True)
 T = TypeVar("T")
 R = TypeVar("R")
 
-BATCH = 200
+BATCH = 50
 """So many items are sent at a time."""
 
 
