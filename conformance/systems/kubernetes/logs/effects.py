@@ -26,9 +26,12 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import amount
 Readers = dict[Path, Callable[[Any], Any]]
 _STATUS: Readers = {("status",): attrgetter("status")}
 """Only the subresource writes the status, and it writes nothing else."""
-_PARTS: Readers = {(name,): attrgetter(name) for name in ("spec", "data", "rules", "subjects", "endpoints")}
+_NAMES = "spec", "data", "rules", "subjects", "endpoints"
+_PARTS: Readers = {(name,): attrgetter(name) for name in _NAMES}
 _ALL: Readers = _PARTS | {("metadata", name): attrgetter(f"metadata.{name}") for name in ("labels", "annotations", "finalizers")}
 _ALL["metadata", "ownerReferences"] = attrgetter("metadata.owner_references")
+_read_raw = attrgetter(*_NAMES, "metadata.labels", "metadata.annotations", "metadata.owner_references")
+"""Returns all parts as bytes, except for the finalizers."""
 _TEMPLATE = ("spec.template.metadata.labels", "spec.template.metadata.annotations")
 _STORED = {
     "configmaps": ("data",),
@@ -90,6 +93,8 @@ def _differing_parts(body: Body, response: Document, request: Request) -> list[t
     sent, is_status = body.sent, request.subresource == "status"
     if not isinstance(sent, Sent):
         return list(_operations(sent or [], response, _STATUS if is_status else _ALL))
+    if not is_status and sent.metadata and not sent.metadata.finalizers and _read_raw(sent) == _read_raw(response):
+        return []  # Most updates return byte for byte.
     found = []
     readers = _STATUS if is_status else _PARTS if sent.metadata is None else _ALL
     for path, read in readers.items():

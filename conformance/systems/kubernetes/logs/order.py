@@ -9,6 +9,7 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from heapq import heappop, heappush
+from math import inf
 from operator import attrgetter, itemgetter
 from tempfile import TemporaryFile
 from typing import Any, Generic, NamedTuple, TypeVar
@@ -107,6 +108,8 @@ class Ordered(Generic[AnyFact]):
     def add(self, facts: Sequence[AnyFact]) -> None:
         """Add some facts."""
         self._facts += facts
+        if self._capacity == inf:
+            return
         self._capacity -= FACT_BYTES * len(facts)
         self._capacity -= sum([len(getattr(fact, "content", b"")) + len(getattr(fact, "sent", b"")) for fact in facts])
         if self._capacity <= 0:
@@ -157,7 +160,7 @@ def _merge(batches: list[_Batch], key: Key) -> Iterator[list[Any]]:
     while batches:
         first, number, load = batches.pop()
         heappush(loaded, (first, number, load()))
-        end = batches[-1].first if batches else float("inf")
+        end = batches[-1].first if batches else inf
         due = []
         while loaded and loaded[0][0] < end:
             due.append(heappop(loaded))

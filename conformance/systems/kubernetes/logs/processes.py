@@ -121,7 +121,10 @@ class Processes:
 
     def role(self, actor: int, lease: str) -> Role | None:
         """The part of an actor in one election, if it has one."""
-        return next((role for role in self.roles(actor) if role.lease == lease), None)
+        for role in self.roles(actor):
+            if role.lease == lease:
+                return role
+        return None
 
     def _roles(self, number: int) -> tuple[Role, ...]:
         """The elections in which an actor's process takes part."""
