@@ -26,6 +26,9 @@ from kubeproof.conformance.systems.kubernetes.logs.objects import (
     NODE_LEASES,
     Document,
     Fields,
+    Lease,
+    LeaseSpec,
+    Metadata,
     decode_lease,
     resource_named,
     version_of,
@@ -56,6 +59,8 @@ GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
 """A deletion only marks these, even without a finalizer."""
 COMPARED_SUBRESOURCES = frozenset({"", "status", "scale"})
 """Others write only some fields of what they are sent."""
+READS = 200
+"""The responses to the last gets of so many objects are kept."""
 DEFAULT_POLICIES = {"jobs": "Orphan", "replicationcontrollers": "Orphan"}
 
 
@@ -106,6 +111,8 @@ class AuditEvent(Fields, frozen=True):
 
 
 _scale = msgspec.json.Decoder(_Scale).decode
+_NO_DOCUMENT = Document()
+_lease_spec = msgspec.json.Decoder(LeaseSpec).decode
 _annotations = msgspec.json.Decoder(_Annotations | None).decode
 
 
@@ -119,6 +126,7 @@ class AuditReader:
     def __init__(self, context: Context, servers: Servers | None = None) -> None:
         self._processes, self._renewals, self._audited = context.processes, context.renewals, context.audited
         self.servers = servers or Servers(context.clocks, context.processes)
+        self._reads: dict[str, tuple[bytes, Document]] = {}
 
     def facts(self, place: int, event: AuditEvent) -> Sequence[Fact]:
         """The facts in a line."""
@@ -143,13 +151,12 @@ class AuditReader:
             began, ended = ended, began
         request = Request(0, place, began, ended, servers.number, verb, actor, 0, "", False, name, reference.subresource)
         resource = resource_named(reference.resource, reference.api_group)
-        content = bytes(event.response_object)
         is_election = resource == "leases" and reference.namespace != NODE_LEASES
         if is_election and verb == "get":
             self._note_lease(event, reference, request)
         if not 200 <= status.code < 300:
             return _failed(event, reference, status, request, resource)
-        response = document_in("responseObject", content, place) if content and content != b"null" else Document()
+        content, response = self._decode_read(event, place) if verb == "get" else _decode_response(event, place)
         request.at = version_of(response.metadata.resource_version)
         if reference.subresource == "scale" and content:
             request.replicas = _scale(content).spec.replicas
@@ -172,7 +179,18 @@ class AuditReader:
             self._audited.without_bodies.add(resource)
         if is_election and verb != "delete":
             self._note_renewal(event, reference, request, content, response.metadata.name or reference.name)
+        elif resource == "leases" and verb == "update":
+            _note_heartbeat(found[0], request, response)
         return found
+
+    def _decode_read(self, event: AuditEvent, place: int) -> tuple[bytes, Document]:
+        """Kubelets and standbys get the same version again and again."""
+        known = self._reads.get(event.uri)
+        if known is None or Raw(known[0]) != event.response_object:
+            if len(self._reads) > READS:
+                self._reads.clear()
+            known = self._reads[event.uri] = _decode_response(event, place)
+        return known
 
     def _note_renewal(self, event: AuditEvent, reference: _Reference, request: Request, content: bytes, name: str) -> None:
         if request.at:
@@ -190,6 +208,11 @@ class AuditReader:
     def _note_lease(self, event: AuditEvent, reference: _Reference, request: Request, holder: str = "", name: str = "") -> None:
         lease = f"{reference.namespace}/{name or reference.name}"
         self._processes.note_lease(lease, request.actor, request.ended, is_elector=_is_elector(event), holder=holder)
+
+
+def _decode_response(event: AuditEvent, place: int) -> tuple[bytes, Document]:
+    content = bytes(event.response_object)
+    return content, document_in("responseObject", content, place) if content and content != b"null" else _NO_DOCUMENT
 
 
 def _is_elector(event: AuditEvent) -> bool:
@@ -368,6 +391,22 @@ def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> N
         fact.sent = b"" if is_mutated(bytes(event.annotations)) else bytes(event.request_object)
     elif type(fact) is Outcome and not event.response_object and not is_mutated(bytes(event.annotations)):
         fact.sent = bytes(event.request_object)
+
+
+def _note_heartbeat(fact: Fact, request: Request, response: Document) -> None:
+    metadata = response.metadata
+    if type(fact) is not Sighting or fact.change != facts.MODIFIED or fact.loss != () or fact.sent:
+        return
+    if response.kind != "Lease" or metadata.namespace != NODE_LEASES or metadata.generation or metadata.deletion_timestamp:
+        return
+    if not fact.uid or request.expected_uid not in ("", fact.uid) or metadata.finalizers:
+        return
+    try:
+        spec = _lease_spec(response.spec)
+    except msgspec.DecodeError:  # The history reports that, with the name of the object.
+        return
+    if spec.lease_transitions is None:
+        fact.heartbeat = Lease(Metadata(0, metadata.creation_timestamp), spec)
 
 
 def _change_by_deletion(response: Document) -> int:

@@ -10,6 +10,8 @@ from __future__ import annotations
 
 from msgspec import Struct
 
+from kubeproof.conformance.systems.kubernetes.logs.objects import Lease
+
 # The types of change that a sighting leaves possible, as bits. Sightings of one version must have a type in common.
 ADDED, MODIFIED, DELETED = 1, 2, 4
 PRESENT = ADDED | MODIFIED
@@ -76,6 +78,8 @@ class Sighting(Struct, array_like=True, gc=False, tag=0):
     """A field that its write has sent, with that value and the one in the response. Empty if there is none; None if unknown."""
     sent: bytes = b""
     """The body of a patch that is compared only if it may have changed nothing."""
+    heartbeat: Lease | None = None
+    """The Lease of a node after an update that has met its preconditions and lost no field, and is not being deleted."""
 
 
 class Scope(Struct, array_like=True, gc=False, frozen=True):

@@ -196,6 +196,19 @@ class History:
         self._recent.append(version)
         return known
 
+    def append_heartbeat(self, version: Version, before: Version) -> None:
+        """Add the next version, as `append` would. It is an update of the one before, and nothing has read either."""
+        at, life = version.at, version.life
+        if at != self._numbered + 1:
+            self._gap = at - 1
+        self._numbered = before.next_at = life.until = at
+        version.before = before
+        before.until = at - 1
+        life.place = version.first.place
+        self.latest[life.resource][life.name] = version
+        self.count += 1
+        self._recent.append(version)
+
     def _life_of(self, version: Version) -> Life:
         new, before = version.life, version.before
         if before is not None and before.exists and version.is_direct and not (new.uid and before.life.uid):
@@ -264,6 +277,10 @@ class History:
         """A list has had all objects of a resource."""
         if not self.knows_all(resource, at, at):
             self._listed_at[resource] = at
+
+    def knows_any(self, resource: str) -> bool:
+        """Whether a version, a list or a watch may tell anything about the objects of a resource."""
+        return bool(self.latest[resource] or self.coverage.names) or resource in self._listed_at
 
     def knows_all(self, resource: str, first: int, last: int) -> bool:
         """Whether every object that existed between two revisions is in the history."""

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache, partial
-from itertools import chain
+from itertools import chain, zip_longest
 
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Clocks
 from kubeproof.conformance.systems.kubernetes.logs.coverage import Coverage
@@ -12,6 +12,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import (
     DELETED,
     DELETING,
     ETCD,
+    FOUND,
+    GET,
     LIST,
     MODIFIED,
     NO_ACTOR,
@@ -34,6 +36,7 @@ from kubeproof.conformance.systems.kubernetes.logs.properties import Findings
 from kubeproof.conformance.systems.kubernetes.logs.reading import Audited, Context
 from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Controllers
+from kubeproof.conformance.systems.kubernetes.logs.rules.heartbeats import Heartbeats
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.streams import Stream, Streams
 from kubeproof.conformance.systems.kubernetes.logs.tallies import Settings
@@ -50,7 +53,9 @@ class Judge:
         self.history, self.findings = History(self.context.clocks, Coverage()), Findings()
         self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {})
         self.controllers = Controllers(self.shared, self.context.audited, settings)
-        self._rules = [rule(self.shared) for rule in RULES] + [rule(self.shared) for rule in more_rules] + [self.controllers]
+        self._heartbeats = Heartbeats(self.shared)
+        kinds: list[Callable[[Shared], Rule]] = [*RULES, *more_rules]
+        self._rules = [self._heartbeats, *[kind(self.shared) for kind in kinds], self.controllers]
         self._methods = cache(self._find_methods)
         self._for_resource = cache(lambda resource: (DECODERS.get(resource, decode_object), self._methods("changed", resource)))
         self._clocks, self._agenda = self.context.clocks, self.shared.agenda
@@ -65,8 +70,10 @@ class Judge:
         self._outcome: Outcome | None = None
 
     def _find_methods(self, name: str, resource: str = "") -> Methods:
-        rules = [rule for rule in self._rules if not resource or not rule.resources or resource in rule.resources]
-        return [method for rule in rules if (method := getattr(rule, name, None))]
+        return [method for rule in self._find_rules(resource) if (method := getattr(rule, name, None))]
+
+    def _find_rules(self, resource: str) -> list[Rule]:
+        return [rule for rule in self._rules if not resource or not rule.resources or resource in rule.resources]
 
     def _check_event(self, stream: Stream, type_: str, event: Sighting) -> None:
         for method in self._methods("streamed"):
@@ -77,6 +84,9 @@ class Judge:
         for stream in self.context.streams.opened:
             self.history.coverage.add(stream)
         self._rules = [rule for rule in self._rules if rule.applies]
+        of_leases = self._find_rules("leases")
+        self._heartbeats.on_taken = [method for rule in of_leases if (method := getattr(rule, rule.on_heartbeat, None))]
+        self._heartbeats.on_overtaken = self._methods("overtaken")
         for method in self._methods("renewed"):
             method(chain.from_iterable(self.context.renewals))
         self._outcomes = iter(outcomes)
@@ -90,19 +100,21 @@ class Judge:
             self.take([event])
             self._close()
 
-    def take(self, facts: Iterable[Sighting | Listing]) -> None:
+    def take(self, facts: Sequence[Sighting | Listing]) -> None:
         """Take the next facts, in the order of their versions."""
-        for fact in facts:
+        for fact, following in zip_longest(facts, facts[1:]):
             if fact.at != self._at:
                 self._close()
                 self._at = fact.at
-            if type(fact) is Sighting:
-                if fact.change == MODIFIED and fact.request is not None and fact.request.verb == "delete":
-                    self._marks.append((fact, fact.request))
-                else:
-                    self._merge(fact)
-            elif type(fact) is Listing:
+                is_alone = following is not None and following.at != fact.at
+                if is_alone and type(fact) is Sighting and fact.heartbeat and self._heartbeats.take(fact):
+                    continue
+            if isinstance(fact, Listing):
                 self._listings.append(fact)
+            elif fact.change == MODIFIED and fact.request is not None and fact.request.verb == "delete":
+                self._marks.append((fact, fact.request))
+            else:
+                self._merge(fact)
         self.history.trim()
 
     def end(self) -> None:
@@ -163,6 +175,10 @@ class Judge:
     def _known(self, sighting: Sighting) -> Version | None:
         """Compare a sighting with the earlier ones of its revision. Returns the version of its object, if they have one."""
         for version in self._open:
+            # Most further sightings are gets that repeat the first one byte for byte, so they neither add nor contradict.
+            if sighting.source == GET and _repeats(version, sighting):
+                self.findings.checked.add("revision_unique")
+                return version
             if _is_same_object(version, sighting):
                 for method in self._methods("sighted_again"):
                     method(version, sighting)
@@ -174,6 +190,13 @@ class Judge:
 
     def _close(self) -> None:
         """All sightings of the current revision were taken."""
+        if self._open or self._marks or self._listings:
+            self._append_open()
+        passed = self._clocks.now - CLOCKS_DIFFER_S - self._clocks.shown_s
+        if self._agenda.next < passed or (self._outcome is not None and self._outcome.ended < passed):
+            self._check_timed(passed)
+
+    def _append_open(self) -> None:
         history = self.history
         while self._marks:
             self._merge_mark(*self._marks.pop(0))
@@ -196,9 +219,6 @@ class Judge:
                 for method in self._methods("listed"):
                     method(listing)
             self._listings = []
-        passed = self._clocks.now - CLOCKS_DIFFER_S - self._clocks.shown_s
-        if self._agenda.next < passed or (self._outcome is not None and self._outcome.ended < passed):
-            self._check_timed(passed)
 
     def _check_timed(self, time: float) -> None:
         """Check the responses that ended before a time. The history has now passed the revisions at which they took effect."""
@@ -208,6 +228,8 @@ class Judge:
         self._agenda.run_until(time)
 
     def _respond(self, outcome: Outcome) -> None:
+        if outcome.result == FOUND and not self.history.knows_any(outcome.resource):
+            return  # Audit policies omit the bodies of Secrets and ConfigMaps, which are read very often.
         window = self.history.window(outcome.request)
         for method in self._methods("responded", outcome.resource):
             method(outcome, window)
@@ -223,6 +245,13 @@ def _is_same_object(version: Version, sighting: Sighting) -> bool:
         or life.uid == sighting.uid != ""
         or (sighting.source == ETCD) != (version.first.source == ETCD)
     )
+
+
+def _repeats(version: Version, get: Sighting) -> bool:
+    first = version.fullest
+    if version.change & DELETED or version.first.source == ETCD:
+        return False
+    return first.content == get.content != b"" and first.form == get.form and first.resource == get.resource
 
 
 def _add_write(version: Version, first: Request, second: Request) -> None:

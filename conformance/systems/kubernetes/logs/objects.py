@@ -75,7 +75,7 @@ class Fields(Struct, rename="camel", gc=False, frozen=True):
     """A part of an object."""
 
 
-class Metadata(Fields, frozen=True):
+class Metadata(Fields, frozen=True, omit_defaults=True):
     """What changes from version to version."""
 
     generation: int = 0
@@ -132,7 +132,7 @@ class Document(Parts, frozen=True):
     details: Raw = Raw(b"")
 
 
-class LeaseSpec(Fields, frozen=True):
+class LeaseSpec(Fields, frozen=True, omit_defaults=True):
     """client-go's electors count `lease_transitions`. Other electors may not."""
 
     holder_identity: str | None = None

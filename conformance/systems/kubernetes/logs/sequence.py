@@ -43,7 +43,7 @@ class Sequencer:
         self.now = 0.0
         self._logs, self._add, self._infer = logs, add, infer
         self._waiting: deque[_Waiting] = deque()
-        self._untimed: list[_Waiting] = []
+        self.untimed: list[_Waiting] = []
         """The versions since the last one that a request has certainly made."""
         self._outcomes: list[tuple[float, int, Outcome]] = []
         """A heap, by the time at which each is next looked at."""
@@ -57,8 +57,8 @@ class Sequencer:
     def pass_write(self, request: Request) -> None:
         """A request has certainly made the next version."""
         # A patch that changes nothing returns an old version, and a watch has no times. This request bounds both.
-        while self._untimed:
-            waiting = self._untimed.pop()
+        while self.untimed:
+            waiting = self.untimed.pop()
             if waiting.time > request.ended:
                 waiting.time = request.began
         until, clocks = self._responded - RESPONSE_S, self._logs.clocks
@@ -80,11 +80,11 @@ class Sequencer:
                 earlier.time = request.began  # It has taken effect before this one.
         self._waiting.append(_Waiting(version, request, request.began if request else inf))
         if request is None or not request.is_new:
-            self._untimed.append(self._waiting[-1])
+            self.untimed.append(self._waiting[-1])
         if len(self._waiting) > REMEMBERED:
             self._add_next()
-            if len(self._untimed) > 2 * REMEMBERED:
-                del self._untimed[:REMEMBERED]
+            if len(self.untimed) > 2 * REMEMBERED:
+                del self.untimed[:REMEMBERED]
 
     def take_outcome(self, outcome: Outcome) -> None:
         """Take the next response. Others may react to a write before that is logged, so it counts from its request's start."""

@@ -54,6 +54,8 @@ class Controllers(of_logs.Rule):
     `hazards` are the writes that break a rule while a former leader is still active, which Kubernetes allows.
     """
 
+    on_heartbeat = "note_heartbeat"
+
     def __init__(self, shared: of_logs.Shared, audited: Audited, settings: Settings) -> None:
         super().__init__(shared)
         self.rules = settings.rules
@@ -94,6 +96,11 @@ class Controllers(of_logs.Rule):
         self._sequencer.take_version(version)
         if write is not None and write.sender and _hides_a_step(version) and self.clocks.has_write_since(write):
             self._sequencer.take_outcome(Outcome(write.ended, write, facts.REMOVED, life.resource, life.name, life.uid))
+
+    def note_heartbeat(self, version: Version, _before: Version) -> None:
+        """A heartbeat only bounds the times of earlier versions."""
+        if self._sequencer.untimed and version.write is not None:
+            self._sequencer.pass_write(version.write)
 
     def responded(self, outcome: Outcome, _window: Window) -> None:
         if outcome.result == facts.CONFLICT and outcome.name in COMPONENT_LEASES:

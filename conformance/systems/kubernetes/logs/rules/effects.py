@@ -23,6 +23,8 @@ COUNTED = WORKLOADS | {"daemonsets", "jobs", "cronjobs", "pods", "poddisruptionb
 
 
 class Effects(Rule):
+    on_heartbeat = ""
+
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
         self._pending: list[tuple[Sighting, Request]] = []

@@ -13,6 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.tenures import Line, Tenure
 
 class Elections(Rule):
     resources = ("leases",)
+    on_heartbeat = ""
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)

@@ -47,6 +47,8 @@ class Absences(Rule):
 
 
 class Existence(Absences):
+    on_heartbeat = ""
+
     def changed(self, version: Version, _known: Version | None) -> None:
         life = version.life
         if life.deleting is not None:

@@ -50,6 +50,8 @@ class Candidates(Rule):
 class Leaders(Candidates):
     """Compares each write of a candidate with the versions of its Lease."""
 
+    on_heartbeat = ""
+
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
         self._reported: set[tuple[str, str, int | None]] = set()

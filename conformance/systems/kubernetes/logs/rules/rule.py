@@ -61,6 +61,8 @@ class Rule:
     """
 
     resources: ClassVar[tuple[str, ...]] = ()
+    on_heartbeat: ClassVar[str] = "changed"
+    """The name of the method for the versions that heartbeats.py takes. It is empty if `changed` would find nothing in them."""
 
     def __init__(self, shared: Shared) -> None:
         self.history, self.findings, self.processes, self.agenda, self.tenures, self.unfenced = shared

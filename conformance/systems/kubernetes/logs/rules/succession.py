@@ -13,6 +13,8 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, prope
 
 
 class Succession(Rule):
+    on_heartbeat = ""
+
     def changed(self, version: Version, known: Version | None) -> None:
         write, before, life = version.write, version.before, version.life
         if write is not None and (write.expected or write.expected_uid):

@@ -1,0 +1,54 @@
+"""Most writes of a cluster only renew the Lease of a node. One test for such a heartbeat takes the place of five rules."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from kubeproof.conformance.systems.kubernetes.logs.facts import DELETED, MODIFIED, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.rules.effects import EFFECT
+from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
+
+
+class Heartbeats(Rule):
+    """Finds no violation. A renewal about which anything is unusual goes to all rules, like any other version."""
+
+    def __init__(self, shared: Shared) -> None:
+        super().__init__(shared)
+        self.on_taken: list[Callable[[Version, Version], None]] = []
+        """The methods of the rules that need even heartbeats."""
+        self.on_overtaken: list[Callable[[Request, Request], None]] = []
+        self._leases = self.history.latest["leases"]
+        self._has_taken = False
+
+    def take(self, sighting: Sighting) -> bool:
+        """Add the only sighting of a revision to the history, if it is an ordinary heartbeat. Return whether it is."""
+        lease = sighting.heartbeat
+        write = sighting.request
+        if lease is None or write is None:
+            return False
+        before = self._leases.get(sighting.name)
+        if before is None or before.object is None or before.object.metadata != lease.metadata:
+            return False
+        at = sighting.at
+        life = before.life
+        if before.at != write.expected or before.change & DELETED or life.uid != sighting.uid:
+            return False
+        if before.read or before.until >= at or life.until >= at:  # A read or a list may have missed this version.
+            return False
+        if life.is_retired or life.deleting or life.absence:
+            return False
+        if later := self.clocks.take(write):
+            for report in self.on_overtaken:
+                report(write, later)
+        version = Version(at, life, sighting, sighting, MODIFIED, sighting, at, write)
+        version.object = lease
+        self.history.append_heartbeat(version, before)
+        for method in self.on_taken:
+            method(version, before)
+        self._has_taken = True
+        return True
+
+    def end(self) -> None:
+        if self._has_taken:
+            self.findings.checked.update(("cas_no_lost_update", "metadata_never_goes_back", EFFECT))
