@@ -42,8 +42,9 @@ def _mark(function: Callable[..., Any], **options: Any) -> Any:
 
 
 # Loops are twice as fast without reference counts (`_nrt`), which are atomic and would be updated at every access to an array
-# in a tuple. Only functions that allocate need them. Inlined functions need not copy those tuples.
-compiled = partial(_mark, _nrt=False)
+# in a tuple. Only functions that allocate need them. A call would copy hundreds of words for those tuples, so none remains: LLVM
+# inlines what is `compiled`. What is `inlined` is pasted in by numba, which compiles faster if arguments differ in type.
+compiled = partial(_mark, _nrt=False, forceinline=True)
 inlined = partial(_mark, _nrt=False, inline="always")
 allocating = partial(_mark, _nrt=True)
 
@@ -55,15 +56,20 @@ def primitive(function: Callable[..., Any]) -> Any:
 
 
 @cache
-def translate(function: Any) -> Any:
-    """Return the twin of a marked function that runs as machine code, and calls the twins of others."""
+def translate(function: Any, *, is_loop: bool = True) -> Any:
+    """Return the twin of a marked function that runs as machine code, and calls the twins of others.
+
+    Only the twin of a loop may be called from Python. The others lack the wrapper for that, which takes time to compile.
+    """
     from kubeproof.conformance.explore.compiled import indexing, intrinsics  # They import numba.
 
     if function in _PRIMITIVES:
         return getattr(intrinsics, function.__name__)
     used = inspect.getclosurevars(function).globals
-    twins = {name: translate(value) for name, value in used.items() if inspect.isfunction(value)}
-    decorate = compiler(pipeline_class=indexing.Pipeline, **_OPTIONS[function])
+    twins = {name: translate(value, is_loop=False) for name, value in used.items() if inspect.isfunction(value)}
+    decorate = compiler(
+        pipeline_class=indexing.Pipeline, no_cpython_wrapper=not is_loop, no_cfunc_wrapper=True, **_OPTIONS[function]
+    )
     return decorate(FunctionType(function.__code__, function.__globals__ | twins))
 
 
