@@ -137,7 +137,12 @@ class Journal(Servers):
         self.senders: list[tuple[int, Sender, int]] = []
 
     def pass_time(self, ended: float) -> None:
-        self.times.append(ended)
+        times = self.times
+        # A time between two close ones shows neither disorder nor a restart.
+        if len(times) > 1 and times[-2] <= times[-1] <= ended < times[-2] + RESTART_S / 2:
+            times[-1] = ended
+        else:
+            times.append(ended)
 
     def add_actor(self, sender: Sender) -> tuple[int, str]:
         number, name = super().add_actor(sender)

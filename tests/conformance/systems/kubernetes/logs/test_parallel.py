@@ -7,15 +7,21 @@ import json
 import os
 import signal
 from dataclasses import replace
+from itertools import accumulate
 from pathlib import Path
 
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run import ndjson
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs import check, exports, parallel, pieces
+from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.processes import Processes as Actors
+from kubeproof.conformance.systems.kubernetes.logs.servers import Journal, Servers
 from kubeproof.conformance.workers.processes import Processes, processes
 from tests.conformance.systems.kubernetes.logs.test_exports import ENVELOPES, election, lines, without_bodies
 from tests.recorded import TESTDATA, needs_recordings
@@ -135,6 +141,21 @@ def test_a_worker_checks_by_itself(tmp_path):
     path = str(save(tmp_path, TEXT))
     [result] = processes(2).over(lambda path: check_file(path, None, Limits(), jobs=2), [path], lambda: None)
     assert result.message == check_both_ways(path).message
+
+
+@given(st.lists(st.sampled_from([0.1, 0.2, 0.4, 0.9, 1.0, 2.0, -0.1, -0.3]), max_size=30), st.integers(0, 30), st.integers(0, 30))
+@settings(derandomize=True, deadline=None)
+def test_a_journal_shows_the_same_clock(steps, piece_begins, restarts):
+    one, parent = Clocks(), Clocks()
+    servers, replayed = Servers(one, Actors()), Servers(parent, Actors())
+    journal = Journal(Clocks(), Actors())
+    for number, time in enumerate(accumulate(steps, initial=100.0)):
+        for each in (servers, journal if number >= piece_begins else replayed):
+            each.pass_time(time)
+            if number == restarts:
+                each.add_actor((b'{"username":"system:apiserver","uid":"1"}', b"[]", ""))
+    replayed.replay(journal)
+    assert parent.all == one.all
 
 
 def test_a_lost_worker_rules_out_holds(tmp_path, adopted, monkeypatch):
