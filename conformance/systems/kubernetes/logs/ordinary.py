@@ -1,0 +1,76 @@
+"""Adds what ordinary logs prove to the verdicts on audit logs and watches."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from kubeproof.conformance.run.format import Judged
+from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.conformance.systems.kubernetes.logs.components import raft
+from kubeproof.conformance.systems.kubernetes.logs.components.damage import check_reports
+from kubeproof.conformance.systems.kubernetes.logs.components.leases import beliefs_in, check_lease
+from kubeproof.conformance.systems.kubernetes.logs.components.members import clusters_in, name_entries
+from kubeproof.conformance.systems.kubernetes.logs.components.messages import LOSES_EVENTS
+from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import ELECTION_SAFETY, MONOTONE_TERM, ONE_VOTE, Outcomes
+from kubeproof.conformance.systems.kubernetes.logs.components.reader import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.components.temporary import doubt_elections
+from kubeproof.conformance.systems.kubernetes.logs.components.unplaced import NO_TIMES, doubt_unplaced, list_concerned
+from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, faults, leases, terms
+from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
+from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
+from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure
+
+NEEDS = {
+    ELECTION_SAFETY: "no elections in the logs of two members",
+    MONOTONE_TERM: "no two terms in the log of an etcd member",
+    ONE_VOTE: "no votes in the log of an etcd member",
+}
+NO_HANDOVER = "no logs of two candidates in which a Lease changes hands and its former holder stops or restarts"
+
+
+def add_ordinary_logs(
+    found: Judged, judge: Judge, components: ComponentLogs, tenures: Mapping[str, Sequence[Tenure]], timeline: Timeline
+) -> Judged:
+    """Return the verdicts on all logs, and draw the ordinary ones on the timeline."""
+    logs = components.finished(max((clock.latest for clock in judge.history.clocks.all), default=0.0) or None)
+    outcomes, needs = Outcomes(), dict[str, str]()
+    if not logs and not found.events:
+        needs = dict.fromkeys(list_concerned(components.unplaced), f"the lines have no times: {NO_TIMES}")
+    doubt_unplaced(components.unplaced, outcomes)
+    doubt_elections(logs, outcomes)
+    clusters = clusters_in(logs)
+    names = name_entries(logs, clusters)
+    for cluster in clusters:
+        needs |= NEEDS
+        raft.check_cluster(cluster, outcomes)
+        terms.draw_cluster(cluster, timeline)
+        campaigns.draw_campaigns(cluster, timeline)
+    raft.check_strangers(clusters, outcomes)
+    check_reports(logs, names, outcomes)
+    faults.draw_faults(logs, names, {entry for entry, _ in outcomes.violations}, timeline)
+    for entry, violation in outcomes.violations:
+        timeline.add("violations", mark_of(entry, Weight.WRONG, violation.reason))
+    by_lease = beliefs_in(logs)
+    for lease, beliefs in by_lease.items():
+        needs[ONE_LEADER] = NO_HANDOVER
+        audited = tenures.get(lease, ())
+        # Where audit logs tell whether two processes have written, what these have believed is no violation.
+        known = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in found.properties else None
+        check_lease(beliefs, outcomes, known)
+        leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_audited=bool(audited))
+    campaigns.draw_lease_errors(logs, by_lease, timeline)
+    violations = [*[each for _, each in outcomes.violations], *found.violations]
+    violated = dict.fromkeys((each.property for each in violations), Verdict.VIOLATED)
+    obstacles = {id_: why for id_, why in (judge.findings.obstacles | outcomes.obstacles).items() if id_ not in violated}
+    held = {id_: Verdict.HOLDS for id_ in (*found.properties, *sorted(outcomes.checked)) if id_ not in obstacles}
+    doubts = {id_: why for id_, why in outcomes.doubts.items() if id_ not in violated}
+    verdicts = held | dict.fromkeys(doubts, Verdict.UNKNOWN) | violated
+    lacking = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in verdicts}
+    remarks = [found.remark, *doubts.values(), *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles]]
+    remarks += [f"{log.name} {LOSES_EVENTS}" for log in logs if any(entry.hint == LOSES_EVENTS for entry in log.entries)]
+    if components.skipped:
+        remarks.append(f"lines that lack a time or a subject are skipped ({components.skipped:,})")
+    remark = "; ".join(filter(None, remarks))
+    lines = sum(entry.count for log in logs for entry in log.entries) + components.skipped
+    return Judged(found.events + lines, verdicts, violations, remark=remark, not_judged=lacking)
