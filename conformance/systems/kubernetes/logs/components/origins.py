@@ -17,6 +17,8 @@ _NOT_A_NAME = re.compile(rf"(?i)(?:{LEVELS}|{_DATES}|{_NUMBERS}|stdout|stderr|[a
 _NAME = re.compile(r"[^\W\d_]|^\d{1,3}(?:\.\d{1,3}){3}$")
 _WORD = re.compile(r"""[^\s|,;:"'`\[\](){}<>]+""")
 _PID = re.compile(r"(?<=\w)\[(\d{1,10})\]:")
+_HOST = re.compile(r"(?<!\S)(\d{1,63}[a-z-][\w.-]{0,253}) [\w.-]{1,255}\[\d{1,10}\]:")
+"""The name of a machine may begin with a digit. In a line of syslog it precedes the program."""
 _FILE = re.compile(
     r"""([^\s:\[{"]{1,1024}?\.(?:log|txt|json|gz)(?:\.\d{1,3})?)-\d{1,12}-"""
     r"""|((?=[^\s:]{0,1024}?(?:/|\.log|\.txt|\.json))[^\s:\[{"]{1,1024}):(?:\d{1,12}:)?"""
@@ -62,7 +64,8 @@ def read_words(header: str) -> Origin:
     # logcli prints only the labels in which its streams differ, whatever their names are.
     words = [] if labelled.name or labelled.file else [*labels.values()]
     words += _WORD.findall(_LABEL.sub(" ", header.replace("[pod/", "[")))
-    names = [word for word in words if _NAME.search(word) and not _NOT_A_NAME.fullmatch(word)]
+    hosts = _HOST.findall(header)
+    names = [word for word in words if (_NAME.search(word) or word in hosts) and not _NOT_A_NAME.fullmatch(word)]
     pid = _PID.search(header)
     return labelled.within(Origin(_join(part for name in names for part in name.split("/")), pid=pid[1] if pid else ""))
 

@@ -287,6 +287,16 @@ def test_a_script_with_the_pid_of_a_program_is_that_program(tmp_path, second, co
     assert len(result.details["violations"]) == count
 
 
+@pytest.mark.parametrize("host", ["10-2-146-{}", "4b1c2d3e{}", "10.0.0.{}"])
+def test_the_name_of_a_machine_may_begin_with_a_digit(tmp_path, host):
+    lines = [
+        f"{time:%b %d %H:%M:%S} {host.format(ord(pod[-1]))} kube-scheduler[7]: {line}\n"
+        for time, pod, line in rows(handover(), klog)
+    ]
+    message = check(tmp_path, {"syslog": "".join(lines)}).message
+    assert re.match(f"{host.format(97)}/kube-scheduler believes .* after {host.format(98)}/kube-scheduler has", message)
+
+
 def test_lost_audit_events_get_a_note(tmp_path):
     lost = text([(9, "Error in audit plugin 'webhook' affecting 1 audit events: timeout")])
     result = check(tmp_path, {"api.log": f'{lost}Impacted events:\n{iso(at(8))} AUDIT: id="7" stage="ResponseComplete"\n'})
