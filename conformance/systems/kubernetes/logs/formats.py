@@ -43,6 +43,13 @@ def _is_ordinary(block: bytes) -> bool:
     return has_entries(block)
 
 
+def _accepts(block: bytes) -> bool:
+    """Audit events in a form that no reader knows get an error of their own."""
+    from kubeproof.conformance.systems.kubernetes.logs.sources import find_audit_event
+
+    return _is_ordinary(block) or find_audit_event(block) >= 0
+
+
 def _judge(recordings: Iterable[Recording], limits: Limits, **options: Any) -> Judged:
     from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
 
@@ -110,7 +117,7 @@ FORMATS = (
         CONTAINS,
         merge=_judge,
         recognises_start=_is_export,
-        accepts=_is_ordinary,
+        accepts=_accepts,
         takes_invariants=True,
     ),
     FolderFormat(NAME, _recognises_folder, _judge_folder, CONTAINS, takes_invariants=True),

@@ -126,11 +126,16 @@ def _sift(path: str, blocks: Iterable[bytes], sign: bytes, components: Component
 
 
 def _require_no_audit_event(path: str, line: int, block: bytes) -> None:
-    """To skip events that no reader has taken might hide a violation. The API server's own lines have an id, but no stage."""
+    """To skip events that no reader has taken might hide a violation."""
+    if (at := find_audit_event(block)) >= 0:
+        problem = "expected audit events as JSON, got another form, such as CSV, YAML or flattened keys: export them as JSON"
+        raise InvalidInput(path, line + line_ends(block[:at]), problem)
+
+
+def find_audit_event(block: bytes) -> int:
+    """Return where a text has an audit event in any form, or -1. The API server's own lines have an id, but no stage."""
     stage = block.find(b"ResponseComplete")
-    if stage >= 0 and re.search(rb"(?i)auditid|audit: id=", block):
-        problem = "expected audit events as JSON, got another form, such as CSV or YAML: export them as JSON"
-        raise InvalidInput(path, line + line_ends(block[:stage]), problem)
+    return stage if stage >= 0 and re.search(rb"(?i)auditid|audit: id=", block) else -1
 
 
 def _reader_in(block: bytes) -> tuple[type[Any], Unwrap] | None:
