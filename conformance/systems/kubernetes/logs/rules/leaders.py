@@ -109,7 +109,8 @@ class Leaders(Candidates):
         # If a log is of several servers after all, a write within the difference of their clocks is part of the same incident.
         window = self.clocks.window(request, is_trusting=True)
         first, last = max(window.first, request.at), window.last
-        if request.is_new or (request.at and window.first < request.at and request.verb == "delete"):
+        has_own_version = request.is_new and request.at > 0  # The policy may omit the response of a creation or an update.
+        if has_own_version or (window.first < request.at and request.verb == "delete"):
             window, first, last = Window(request, None, None), request.at, request.at
         held = [self._held_by_others(role, request, first, last) for role in self.processes.roles(request.actor)]
         if held and all(held) and (lease := held[0]) and (spec := election_in(lease)):
@@ -118,7 +119,7 @@ class Leaders(Candidates):
                 self.note_unfenced(request, write.what, lease.life.name, holder, spec.lease_transitions)
             if (key := (actor.address or actor.user, lease.life.name, spec.lease_transitions)) not in self._reported:
                 # A violation that rests on times may be withdrawn when clocks turn out to differ, so it must hide no other.
-                if request.is_new:
+                if has_own_version:
                     self._reported.add(key)
                 self.violated(
                     ID,

@@ -155,6 +155,20 @@ def test_leases_without_bodies(tmp_path, turns, verdict, resources):
     assert result.details["properties"].get(ID) == verdict
 
 
+@pytest.mark.parametrize("verb", ["create", "update", "patch", "delete"])
+@pytest.mark.parametrize("omitted", [("responseObject",), ("requestObject", "responseObject")], ids=["Request", "Metadata"])
+@pytest.mark.parametrize(("turns", "verdict"), [("A A! A B B! B", "holds"), ("A B A! B", "violated"), ("B A! B A", "violated")])
+def test_only_leases_have_bodies(tmp_path, turns, verdict, omitted, verb):
+    events = election(*turns.split())
+    for event in events:
+        if event["objectRef"]["resource"] == "pods":
+            event["verb"] = verb
+            event["objectRef"] |= {"resourceVersion": "7"} if verb == "update" else {}
+            for name in omitted:
+                del event[name]
+    assert checked(tmp_path, lines(events)).details["properties"].get(ID) == verdict
+
+
 def test_candidates_that_look_alike_are_not_checked(tmp_path):
     events = [each | {"user": {"username": "scheduler"}} for each in without_bodies(UNFENCED)]
     assert ID in checked(tmp_path, lines(events)).details["not_judged"]
@@ -179,10 +193,13 @@ def test_subfolders_are_read_and_their_other_files_skipped(tmp_path):
 
 @needs_recordings
 @pytest.mark.parametrize(("run", "verdict"), [("kcm_zombie", "violated"), ("kcm_kill", "holds")])
-def test_the_verdict_with_bodies_is_that_without(tmp_path, run, verdict):
+@pytest.mark.parametrize("kept", ["", "leases"])
+def test_the_verdict_with_bodies_is_that_without(tmp_path, run, verdict, kept):
     """The rule that reads the holders in the Leases is the oracle."""
     for path in (GIVEN / "kubernetes" / run).glob("audit-a*"):
-        (tmp_path / path.stem).write_text(lines(without_bodies(map(json.loads, gzip.decompress(path.read_bytes()).splitlines()))))
+        events = [*map(json.loads, gzip.decompress(path.read_bytes()).splitlines())]
+        resources = {event.get("objectRef", {}).get("resource") for event in events} - {kept}
+        (tmp_path / path.stem).write_text(lines(without_bodies(events, resources)))
     assert check_file(str(tmp_path), None, Limits()).details["properties"][ID] == verdict
 
 
@@ -194,8 +211,9 @@ def test_the_verdict_with_bodies_is_that_without(tmp_path, run, verdict):
         ),
         lambda events: yaml.safe_dump(events),
         lambda _: 'first\n2026-01-01T00:00:00Z AUDIT: id="7f41" stage="ResponseComplete" method="update"\n',
+        lambda events: lines({f"audit.{name}": value for name, value in each.items()} for each in events),
     ],
-    ids=["CSV", "YAML", "legacy"],
+    ids=["CSV", "YAML", "legacy", "flattened"],
 )
 def test_events_in_an_unknown_form_are_not_skipped(tmp_path, wrap):
     (tmp_path / "sound.log").write_text(lines(SOUND))
@@ -203,6 +221,7 @@ def test_events_in_an_unknown_form_are_not_skipped(tmp_path, wrap):
     result = check_file(str(tmp_path), None, Limits())
     assert result.verdict is Verdict.INVALID
     assert "other:" in result.message
+    assert check_file(str(tmp_path / "other"), None, Limits()).message == result.message
 
 
 def test_the_api_servers_own_log_is_skipped(tmp_path):
