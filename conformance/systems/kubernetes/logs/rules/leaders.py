@@ -9,7 +9,7 @@ from kubeproof.conformance.systems.kubernetes.logs import facts
 from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window
 from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request, Sighting
 from kubeproof.conformance.systems.kubernetes.logs.history import Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.objects import LeaseSpec, described
 from kubeproof.conformance.systems.kubernetes.logs.processes import Role
 from kubeproof.conformance.systems.kubernetes.logs.rules.elections import election_in
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
@@ -143,6 +143,8 @@ class Leaders(Candidates):
                 return None
             if spec.holder_identity in role.identities:
                 self.note_holder(role)
+                if not request.at and version is versions[0]:
+                    self._doubt_if_replaced(role, request, spec, versions)
                 return None
             # The actor may have held the Lease in versions that no log has.
             later = next_ and election_in(next_)
@@ -152,6 +154,18 @@ class Leaders(Candidates):
             if next_ is None or (last is not None and next_.at > last):
                 break
         return versions[0]
+
+    def _doubt_if_replaced(self, role: Role, request: Request, held: LeaseSpec, versions: list[Version]) -> None:
+        """A write without a version may have taken effect at the end of its request, when another process held the Lease."""
+        latest = election_in(versions[-1])
+        if latest is None or (latest.holder_identity, latest.lease_transitions) == (held.holder_identity, held.lease_transitions):
+            return
+        earlier = [each for each in versions if each.write is not None and each.write.ended < request.ended]
+        spec = election_in(earlier[-1]) if earlier else None
+        if spec and spec.holder_identity not in ("", None, *role.identities) and len(self.processes.roles(request.actor)) == 1:
+            actor = self.processes.actors[request.actor]
+            why = f"a write of {actor} ends after {spec.holder_identity} has taken Lease {role.lease}, and may have preceded that"
+            self.findings.obstacles.setdefault(ID, why)
 
     def _is_long_free(self, release: Version, role: Role, request: Request) -> bool:
         """Workers may finish a moment after a release. A holder whose Lease another process has released cannot know that."""

@@ -169,6 +169,12 @@ def test_only_leases_have_bodies(tmp_path, turns, verdict, omitted, verb):
     assert checked(tmp_path, lines(events)).details["properties"].get(ID) == verdict
 
 
+def test_a_write_across_a_takeover_rules_out_holds(tmp_path):
+    events = without_bodies(election("A", "A!", "B", "A!", "B", "B!", "B"), {"pods"})
+    events[3]["requestReceivedTimestamp"] = events[1]["stageTimestamp"]
+    assert "may have preceded that" in checked(tmp_path, lines(events)).details["not_judged"][ID]
+
+
 def test_candidates_that_look_alike_are_not_checked(tmp_path):
     events = [each | {"user": {"username": "scheduler"}} for each in without_bodies(UNFENCED)]
     assert ID in checked(tmp_path, lines(events)).details["not_judged"]
