@@ -41,6 +41,13 @@ class Candidates(Rule):
         self.findings.obstacles.setdefault(ID, why)
         self.findings.obstacles.setdefault("release_only_own", why)
 
+    def note_overlap(self, write: Request, lease: str, holder: str) -> None:
+        """A write without a version has ended after another process took the Lease, and no log tells which came first."""
+        if len(self.processes.roles(write.actor)) == 1:
+            actor = self.processes.actors[write.actor]
+            why = f"a write of {actor} ends after {holder} has taken Lease {lease}, and may have preceded that"
+            self.findings.obstacles.setdefault(ID, why)
+
     def note_unfenced(self, write: Request, what: str, lease: str, holder: str, tenure: int | None) -> None:
         """A process has written while another one held its Lease. `tenure` tells the tenures of that one apart."""
         key, role = (self.processes.actors[write.actor].process, lease, holder), self.processes.role(write.actor, lease)
@@ -162,10 +169,8 @@ class Leaders(Candidates):
             return
         earlier = [each for each in versions if each.write is not None and each.write.ended < request.ended]
         spec = election_in(earlier[-1]) if earlier else None
-        if spec and spec.holder_identity not in ("", None, *role.identities) and len(self.processes.roles(request.actor)) == 1:
-            actor = self.processes.actors[request.actor]
-            why = f"a write of {actor} ends after {spec.holder_identity} has taken Lease {role.lease}, and may have preceded that"
-            self.findings.obstacles.setdefault(ID, why)
+        if spec and spec.holder_identity and spec.holder_identity not in role.identities:
+            self.note_overlap(request, role.lease, spec.holder_identity)
 
     def _is_long_free(self, release: Version, role: Role, request: Request) -> bool:
         """Workers may finish a moment after a release. A holder whose Lease another process has released cannot know that."""

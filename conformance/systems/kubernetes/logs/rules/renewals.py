@@ -112,7 +112,10 @@ class Renewals(Candidates):
             each.identity in role.identities and not self.clocks.precedes(write, each.first, is_trusting=True)
             for each in all_[index + 1 : index + 2]
         )
-        if is_next or not self.clocks.precedes(updates.first, write, is_trusting=True):
+        if is_next:
+            return None
+        if not self.clocks.precedes(updates.first, write, is_trusting=True):
+            self.note_overlap(write, role.lease, self._name(updates))
             return None
         if write.ended <= updates.last.ended:
             return updates

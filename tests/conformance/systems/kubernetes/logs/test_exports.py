@@ -169,8 +169,9 @@ def test_only_leases_have_bodies(tmp_path, turns, verdict, omitted, verb):
     assert checked(tmp_path, lines(events)).details["properties"].get(ID) == verdict
 
 
-def test_a_write_across_a_takeover_rules_out_holds(tmp_path):
-    events = without_bodies(election("A", "A!", "B", "A!", "B", "B!", "B"), {"pods"})
+@pytest.mark.parametrize("resources", [None, {"pods"}])
+def test_a_write_across_a_takeover_rules_out_holds(tmp_path, resources):
+    events = without_bodies(election("A", "A!", "B", "A!", "B", "B!", "B"), resources)
     events[3]["requestReceivedTimestamp"] = events[1]["stageTimestamp"]
     assert "may have preceded that" in checked(tmp_path, lines(events)).details["not_judged"][ID]
 
