@@ -40,6 +40,8 @@ from kubeproof.conformance.explore.system import Model
 MISSING_AT_ONCE = 1 << 11
 FOUND_MAX = 1 << 16
 """No task has more new states: a worker stops before that, so that tables may grow."""
+LINES_AT_ONCE = 64
+"""So many cache lines of fingerprints stay in the nearest cache between the first look and the second."""
 
 APART = 16
 """Numbers of 64 bits in two cache lines, which processors fetch together."""
@@ -219,6 +221,7 @@ def _successors(model: Model, world: World) -> Successors:
     return Successors(
         word=np.empty(most, np.uint64),
         origin=np.empty((most, len(ORIGIN_COLUMNS)), np.int32),
+        unseen=np.empty(LINES_AT_ONCE, np.int32),
         sums=_apart(world.images, np.uint64),
         known=np.empty(most, np.int32),
         dropped=np.empty(most, np.int32),

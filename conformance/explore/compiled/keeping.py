@@ -9,7 +9,7 @@ import numpy as np
 from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
 from kubeproof.conformance.explore.compiled.primitives import prefetch
 from kubeproof.conformance.explore.compiled.rows import contains, copy_without, insert, pad
-from kubeproof.conformance.explore.compiled.seen import add, fetch_ahead, find_or_add, first_slot
+from kubeproof.conformance.explore.compiled.seen import AHEAD, add, fetch, find_or_add, first_slot
 from kubeproof.conformance.explore.compiled.tables import (
     CHANGED_MANY,
     COMPONENT,
@@ -53,7 +53,8 @@ def keep_new(
         else:
             taken[batch.step[entry]] += 1
     for entry in range(pending):
-        later = fetch_ahead(seen, batch.word, entry, pending)
+        later = batch.word[min(entry + AHEAD, pending - 1)]
+        fetch(seen, later)
         if world.numbered:
             prefetch(numbers, first_slot(seen.words, later))
         word = batch.word[entry]

@@ -150,6 +150,7 @@ def expand_simple(
                 steps.sends,
                 batch.word,
                 batch.origin,
+                batch.unseen,
                 np.int64(pending),
                 seen,
                 found.rows,

@@ -37,21 +37,31 @@ def shortened(lines: Any, word: Any) -> Any:
     return (place >> np.uint64(32)) * np.uint64(LINE), (((place & _LOW) * np.uint64(255)) >> np.uint64(32)) + np.uint64(1)
 
 
-@inlined
-def fetch_ahead(seen: Fingerprints, words: Any, entry: Any, count: Any) -> Any:
-    """Fetch the cache line of the fingerprint that comes AHEAD places after `entry`, without waiting. Returns that fingerprint.
-
-    A loop that does nothing but fetch is slower: the processor ignores some of its requests.
-    """
-    word = words[min(entry + AHEAD, count - 1)]
-    if seen.lines.shape[0] == 0:
+@compiled
+def fetch(seen: Fingerprints, word: Any) -> None:
+    """Fetch the cache line of a fingerprint, without waiting for it."""
+    if seen.lines.shape[0] > 0:
+        prefetch(seen.lines, shortened(seen.lines, word)[0])
+    else:
         prefetch(seen.words, first_slot(seen.words, word))
-        return word
-    prefetch(seen.lines, shortened(seen.lines, word)[0])
-    nearer = words[min(entry + AHEAD // 2, count - 1)]
-    if not is_in_line(seen, nearer):  # Its line has arrived by now, and may be full.
-        prefetch(seen.words, first_slot(seen.words, nearer))
-    return word
+
+
+@compiled
+def list_unseen(seen: Fingerprints, words: Any, first: int, unseen: Any) -> int:
+    """Look at as many fingerprints from `first` on as `unseen` has room for. List those that are not in their first line.
+
+    Returns their number. The loop is short and has no branch that depends on a line, so that the processor's look-ups of their
+    pages overlap.
+    """
+    count = 0
+    for at in range(first, min(first + unseen.shape[0], words.shape[0])):
+        fetch(seen, words[min(at + AHEAD, words.shape[0] - 1)])
+        unseen[count] = at
+        count += not is_in_line(seen, words[at])
+    if seen.lines.shape[0] > 0:
+        for at in range(count):
+            prefetch(seen.words, first_slot(seen.words, words[unseen[at]]))
+    return count
 
 
 @compiled

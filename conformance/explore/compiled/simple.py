@@ -25,7 +25,7 @@ from kubeproof.conformance.explore.compiled.compiling import compiled, inlined
 from kubeproof.conformance.explore.compiled.hashing import look_up, pair_key
 from kubeproof.conformance.explore.compiled.rows import ask, contains, fingerprint, note_dropped
 from kubeproof.conformance.explore.compiled.seen import add as add_to_seen
-from kubeproof.conformance.explore.compiled.seen import fetch_ahead
+from kubeproof.conformance.explore.compiled.seen import list_unseen
 from kubeproof.conformance.explore.compiled.tables import (
     COMPONENT,
     COST_SHIFT,
@@ -264,6 +264,7 @@ def keep_new(
     sends: Any,
     fingerprints: Any,
     origin: Any,
+    unseen: Any,
     pending: int,
     seen: Fingerprints,
     new_rows: Any,
@@ -274,14 +275,16 @@ def keep_new(
 ) -> int:
     """Record the fingerprints of a batch, and build the rows of new states. Returns the number of new states so far."""
     for entry in range(pending):
-        fetch_ahead(seen, fingerprints, entry, pending)
         taken[max(origin[entry, STEP], 0)] += 1
-        if add_to_seen(seen, fingerprints[entry]):
-            row, new = rows[origin[entry, ROW]], new_rows[count]
-            new[components] = origin[entry, LEFT]
-            step, place = origin[entry, STEP], origin[entry, PLACE]
-            changed[count], reached[count] = build(components, kept, row, steps, sends, step, place, new)
-            count += 1
+    for first in range(0, pending, unseen.shape[0]):
+        for at in range(list_unseen(seen, fingerprints[:pending], first, unseen)):
+            entry = unseen[at]
+            if add_to_seen(seen, fingerprints[entry]):
+                row, new = rows[origin[entry, ROW]], new_rows[count]
+                new[components] = origin[entry, LEFT]
+                step, place = origin[entry, STEP], origin[entry, PLACE]
+                changed[count], reached[count] = build(components, kept, row, steps, sends, step, place, new)
+                count += 1
     return count
 
 

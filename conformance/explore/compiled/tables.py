@@ -155,13 +155,14 @@ REACHED_BY, ROOM_SHIFT, NEW_SHIFT, NEW_MAX = 63, 6, 7, 9
 class Successors(NamedTuple):
     """Successors whose fingerprints are about to be looked up: `word` has these, `origin` what their rows are built from.
 
-    Columns of `origin`: the parent, the local step, the place of its message (-1: none), and the remaining budget. The other
-    fields are work space for the current row: the `sums` of its images, the steps to `known` successors, which need no look, the
-    costs of `dropped` steps, and the numbers of both (`tally`).
+    Columns of `origin`: the parent, the local step, the place of its message (-1: none), and the remaining budget. `unseen` lists
+    those of a part that the first look does not find. The other fields are work space for the current row: the `sums` of its
+    images, the steps to `known` successors, which need no look, the costs of `dropped` steps, and the numbers of both (`tally`).
     """
 
     word: Words
     origin: Ints
+    unseen: Ints
     sums: Words
     known: Ints
     dropped: Ints
