@@ -5,18 +5,17 @@ from __future__ import annotations
 import os
 import re
 import tempfile
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
 from functools import wraps
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, BinaryIO
 
 import click
 from click.shell_completion import CompletionItem
 
 from kubeproof.conformance.cli.annotations import annotate
 from kubeproof.conformance.cli.completion import completing
-from kubeproof.conformance.cli.junit import write_junit
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.report import require_extra, write_report
@@ -78,7 +77,7 @@ def report_options(command: Callable[..., int]) -> Callable[..., int]:
             files = tuple(
                 (write, stack.enter_context(replacing(path, option)))
                 for option, path, write in (
-                    ("--junit", junit, write_junit),
+                    ("--junit", junit, _write_junit),
                     ("--sarif", sarif, write_sarif),
                     ("--report", page, write_report),
                 )
@@ -88,6 +87,12 @@ def report_options(command: Callable[..., int]) -> Callable[..., int]:
             return command(report=Report(as_json, files, shown, time_limit, memory_limit, required), **arguments)
 
     return reporting
+
+
+def _write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
+    from kubeproof.conformance.cli.junit import write_junit  # It needs XML, and the wording of all engines.
+
+    write_junit(file, results)
 
 
 def engine_options(command: Callable[..., int]) -> Callable[..., int]:
