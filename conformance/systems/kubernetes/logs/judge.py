@@ -109,12 +109,13 @@ class Judge:
                 is_alone = following is not None and following.at != fact.at
                 if is_alone and type(fact) is Sighting and fact.heartbeat and self._heartbeats.take(fact):
                     continue
-            if isinstance(fact, Listing):
+            if type(fact) is Sighting:
+                if fact.change == MODIFIED and fact.request is not None and fact.request.verb == "delete":
+                    self._marks.append((fact, fact.request))
+                else:
+                    self._merge(fact)
+            elif type(fact) is Listing:
                 self._listings.append(fact)
-            elif fact.change == MODIFIED and fact.request is not None and fact.request.verb == "delete":
-                self._marks.append((fact, fact.request))
-            else:
-                self._merge(fact)
         self.history.trim()
 
     def end(self) -> None:

@@ -53,7 +53,7 @@ class Sorted(NamedTuple):
 
     def add(self, found: Sequence[Fact]) -> None:
         """Add the facts that a reader has returned."""
-        self.versioned.add([fact for fact in found if not isinstance(fact, Outcome)])
+        self.versioned.add([fact for fact in found if type(fact) is Sighting or type(fact) is Listing])
         self.timed.add([fact for fact in found if type(fact) is Outcome])
 
 

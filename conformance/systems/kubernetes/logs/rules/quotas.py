@@ -54,7 +54,7 @@ class Quotas(Rule):
         if self._accounts:
             for account in self._accounts.get(_namespace(version.life), {}).values():
                 self._count(account, version)
-        if isinstance(version.object, Quota):
+        if type(version.object) is Quota:
             self._take_quota(version, version.object, known)
 
     def retired(self, life: Life) -> None:
