@@ -21,14 +21,12 @@ from kubeproof.conformance.systems.kubernetes.logs.bodies import (
 )
 from kubeproof.conformance.systems.kubernetes.logs.effects import find_loss, is_mutated
 from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Outcome, Page, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.heartbeats import read_heartbeat
 from kubeproof.conformance.systems.kubernetes.logs.objects import (
     EVENTS,
     NODE_LEASES,
     Document,
     Fields,
-    Lease,
-    LeaseSpec,
-    Metadata,
     decode_lease,
     resource_named,
     version_of,
@@ -112,7 +110,6 @@ class AuditEvent(Fields, frozen=True):
 
 _scale = msgspec.json.Decoder(_Scale).decode
 _NO_DOCUMENT = Document()
-_lease_spec = msgspec.json.Decoder(LeaseSpec).decode
 _annotations = msgspec.json.Decoder(_Annotations | None).decode
 
 
@@ -156,6 +153,10 @@ class AuditReader:
             self._note_lease(event, reference, request)
         if not 200 <= status.code < 300:
             return _failed(event, reference, status, request, resource)
+        may_be_heartbeat = resource == "leases" and not is_election and verb == "update" and status.code == 200
+        if may_be_heartbeat and (heartbeat := _heartbeat(event, reference, request)):
+            self._audited.with_bodies.add(resource)
+            return (heartbeat,)
         content, response = self._decode_read(event, place) if verb == "get" else _decode_response(event, place)
         request.at = version_of(response.metadata.resource_version)
         if reference.subresource == "scale" and content:
@@ -179,8 +180,6 @@ class AuditReader:
             self._audited.without_bodies.add(resource)
         if is_election and verb != "delete":
             self._note_renewal(event, reference, request, content, response.metadata.name or reference.name)
-        elif resource == "leases" and verb == "update":
-            _note_heartbeat(found[0], request, response)
         return found
 
     def _decode_read(self, event: AuditEvent, place: int) -> tuple[bytes, Document]:
@@ -213,6 +212,12 @@ class AuditReader:
 def _decode_response(event: AuditEvent, place: int) -> tuple[bytes, Document]:
     content = bytes(event.response_object)
     return content, document_in("responseObject", content, place) if content and content != b"null" else _NO_DOCUMENT
+
+
+def _heartbeat(event: AuditEvent, reference: _Reference, request: Request) -> Sighting | None:
+    if reference.subresource or "dryRun=" in event.uri:
+        return None
+    return read_heartbeat(request, reference.name, reference.resource_version, event.request_object, event.response_object)
 
 
 def _is_elector(event: AuditEvent) -> bool:
@@ -391,22 +396,6 @@ def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> N
         fact.sent = b"" if is_mutated(bytes(event.annotations)) else bytes(event.request_object)
     elif type(fact) is Outcome and not event.response_object and not is_mutated(bytes(event.annotations)):
         fact.sent = bytes(event.request_object)
-
-
-def _note_heartbeat(fact: Fact, request: Request, response: Document) -> None:
-    metadata = response.metadata
-    if type(fact) is not Sighting or fact.change != facts.MODIFIED or fact.loss != () or fact.sent:
-        return
-    if response.kind != "Lease" or metadata.namespace != NODE_LEASES or metadata.generation or metadata.deletion_timestamp:
-        return
-    if not fact.uid or request.expected_uid not in ("", fact.uid) or metadata.finalizers:
-        return
-    try:
-        spec = _lease_spec(response.spec)
-    except msgspec.DecodeError:  # The history reports that, with the name of the object.
-        return
-    if spec.lease_transitions is None:
-        fact.heartbeat = Lease(Metadata(0, metadata.creation_timestamp), spec)
 
 
 def _change_by_deletion(response: Document) -> int:

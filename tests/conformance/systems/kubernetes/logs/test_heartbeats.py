@@ -9,7 +9,7 @@ import pytest
 
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.logs import judge
+from kubeproof.conformance.systems.kubernetes.logs import audit, judge
 from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
 from kubeproof.conformance.systems.kubernetes.logs.rules.heartbeats import Heartbeats
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, time
@@ -21,8 +21,12 @@ NAME = "kube-node-lease/node-1"
 def beat(logs, user="kubelet", **metadata):
     logs.lease(user, NAME, "node-1", 40)
     line = logs.audit[-1]
-    line["responseObject"]["kind"] = "Lease"
+    line["objectRef"]["apiGroup"] = "coordination.k8s.io"
     line["responseObject"]["metadata"] |= {"generation": 0, **metadata}
+    sent = line["requestObject"]["metadata"]
+    sent |= line["responseObject"]["metadata"] | {"resourceVersion": sent.get("resourceVersion", "")}
+    for body in (line["requestObject"], line["responseObject"]):
+        body |= {"kind": "Lease", "apiVersion": "coordination.k8s.io/v1"}
     return line
 
 
@@ -107,6 +111,10 @@ FAULTS = {
     "generation": (lambda logs: beat(logs, generation=2), "metadata_never_goes_back"),
     "marked": (lambda logs: beat(logs, deletionTimestamp=time(0), finalizers=["a"]), "metadata_never_goes_back"),
     "lost field": (lambda logs: beat(logs)["requestObject"]["spec"].update(holderIdentity="other"), "write_takes_effect"),
+    "lost label": (lambda logs: beat(logs)["requestObject"]["metadata"].update(labels={"a": "b"}), "write_takes_effect"),
+    "old reference": (lambda logs: beat(logs)["objectRef"].update(resourceVersion="102"), "cas_no_lost_update"),
+    "other name": (lambda logs: beat(logs)["objectRef"].update(name="node-2"), "revision_unique"),
+    "dry run": (lambda logs: beat(logs, resourceVersion="102").update(requestURI="/?dryRun=All"), None),
     "same version": (share_version, "revision_unique"),
     "old get": (get_old_version, "acknowledged_write_is_kept"),
     "old list": (list_old_version, "list_consistent"),
@@ -140,7 +148,7 @@ def test_all_rules_find_the_same(monkeypatch, fault, expected, pause):
 
     monkeypatch.setattr(Heartbeats, "take", lambda *arguments: taken.append(take(*arguments)) or taken[-1])
     short = check()
-    monkeypatch.setattr(Heartbeats, "take", lambda *_: False)
+    monkeypatch.setattr(audit, "read_heartbeat", lambda *_: None)
     monkeypatch.setattr(judge, "_repeats", lambda *_: False)
     assert short == check()
     assert sum(taken) >= 2
