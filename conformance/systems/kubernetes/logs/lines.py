@@ -102,8 +102,10 @@ class Lines:
 
 def _is_ordinary(line: bytes, text: bytes) -> bool:
     """Whether a line, which has a text in braces, is certainly of an ordinary log."""
+    if b'auditID"' in line or b"auditID\\" in line:  # An event is quoted in it, or was written into the middle of it.
+        return False
     if _KLOG.match(line):
-        return b'"auditID"' not in line  # Otherwise an event was written into the middle of it.
+        return True
     try:
         return is_of_logger(msgspec.json.decode(text, type=dict[str, Raw]))
     except ERRORS:

@@ -353,6 +353,11 @@ def test_lines_pasted_to_an_audit_log_are_read(tmp_path, monkeypatch, content, i
     assert all("lease" in lines[each["line"] - 1] for each in result.details["violations"][0]["evidence"])
 
 
+def test_an_event_in_a_message_is_not_taken_for_an_ordinary_line(tmp_path):
+    (tmp_path / "all").write_text(AUDIT + json.dumps({"ts": 1, "msg": json.dumps(SOUND[0])}) + "\n")
+    assert check_file(str(tmp_path / "all"), None, Limits()).verdict is Verdict.INVALID
+
+
 def test_an_export_with_other_logs_is_not_read_by_half(tmp_path, monkeypatch):
     events = [(at(0), "audit", json.dumps(event)) for event in SOUND]
     (tmp_path / "all").write_text(COLLECTORS["AKS"]([*events, *rows(handover(), klog)]))
