@@ -58,12 +58,13 @@ marked = $(patsubst %/conftest.py,%,$(shell grep -rlF --include='*.py' pytest.ma
 
 LONG_PARTS := $(filter $(addsuffix %,$(call marked,long)),$(PARTS))
 SHORT_PARTS := $(filter-out $(LONG_PARTS),$(PARTS))
-# In this order, none of them runs alone in the end.
+# In these orders, no part runs alone in the end.
+FIRST_PARTS := tests/impl tests/conformance/cli
 LONGEST_PARTS := tests/conformance/systems/kubernetes tests/test_documented_bugs.py tests/models tests/conformance/systems/raft \
 	$(addprefix tests/conformance/,conform serve explore operators nodes scenarios)
 
 test: setup  ## run the tests that need nothing but this checkout (minutes)
-	@$(FOUR_AT_A_TIME) $(SHORT_PARTS)
+	@$(FOUR_AT_A_TIME) $(FIRST_PARTS) $(filter-out $(FIRST_PARTS),$(SHORT_PARTS))
 
 test-long: setup  ## run the other tests, with all checks, the newest Python, the main job, and ray
 	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
