@@ -43,10 +43,9 @@ class Candidates(Rule):
 
     def note_overlap(self, write: Request, lease: str, holder: str) -> None:
         """A write without a version has ended after another process took the Lease, and no log tells which came first."""
-        if len(self.processes.roles(write.actor)) == 1:
-            actor = self.processes.actors[write.actor]
-            why = f"a write of {actor} ends after {holder} has taken Lease {lease}, and may have preceded that"
-            self.findings.obstacles.setdefault(ID, why)
+        actor = self.processes.actors[write.actor]
+        why = f"a write of {actor} ends after {holder} has taken Lease {lease}, and may have preceded that"
+        self.findings.obstacles.setdefault(ID, why)
 
     def note_unfenced(self, write: Request, what: str, lease: str, holder: str, tenure: int | None) -> None:
         """A process has written while another one held its Lease. `tenure` tells the tenures of that one apart."""

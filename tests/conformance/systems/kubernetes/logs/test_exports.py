@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import json
+import re
 
 import pytest
 import yaml
@@ -174,6 +175,20 @@ def test_a_write_across_a_takeover_rules_out_holds(tmp_path, resources):
     events = without_bodies(election("A", "A!", "B", "A!", "B", "B!", "B"), resources)
     events[3]["requestReceivedTimestamp"] = events[1]["stageTimestamp"]
     assert "may have preceded that" in checked(tmp_path, lines(events)).details["not_judged"][ID]
+
+
+@pytest.mark.parametrize("resources", [None, {"pods"}])
+def test_so_does_a_write_across_the_takeover_of_two_leases(tmp_path, resources):
+    events = election("A", "A!", "B", "A!", "B", "B!", "B")
+    events[3]["requestReceivedTimestamp"] = events[1]["stageTimestamp"]
+    both = []
+    for event in events:
+        text = re.sub(r'(?<="resourceVersion": ")\d+', r"\g<0>0", json.dumps(event))
+        both.append(json.loads(text))
+        if event["objectRef"]["resource"] == "leases":
+            text = re.sub(r'(?<="resourceVersion": ")(\d+)0', r"\g<1>1", text)
+            both.append(json.loads(text.replace(LEASE, f"{LEASE}2").replace('"name": "kube-scheduler', '"name": "other')))
+    assert "may have preceded that" in checked(tmp_path, lines(without_bodies(both, resources))).details["not_judged"][ID]
 
 
 def test_candidates_that_look_alike_are_not_checked(tmp_path):
