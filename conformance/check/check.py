@@ -178,7 +178,10 @@ def _check(
     all_violations: bool = False,
 ) -> Result:
     begun = time.perf_counter()
-    verdict, message, remark, broken = Verdict.HOLDS, "", "", None
+    verdict = Verdict.HOLDS
+    message = ""
+    remark = ""
+    broken = None
     details: dict[str, object] = {
         "format": format_,
         "events": 0,
@@ -317,7 +320,9 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
     start = next(chunks, b"")
     if found := next((each for each in whole if each.recognises_start(start)), None):
         return found, b"", chain((start,), chunks)
-    blocks, first, passed = whole_lines(chain((start,), chunks), path, limits), b"", 0
+    blocks = whole_lines(chain((start,), chunks), path, limits)
+    first = b""
+    passed = 0
     fallback: WholeFormat | None = None
     kept = bytearray()
     omitted = fallback_at = 0

@@ -12,7 +12,8 @@ def skipped_in(folder: Path, recognised: Sequence[str]) -> list[str]:
     known = {os.path.realpath(each) for each in recognised}
     # A file may be a link, as those of /var/log/containers are: both its own folder and that of its target count.
     parents = {*map(os.path.realpath, {parent for each in (*recognised, *known) for parent in Path(each).parents})}
-    skipped, waiting = [], [folder]
+    skipped = []
+    waiting = [folder]
     while waiting:
         for path in waiting.pop().glob("*"):
             real = os.path.realpath(path)

@@ -53,7 +53,8 @@ def init(examples: bool) -> int:
     if read_project(folder) is not None:
         is_own = (folder / OWN_FILE).is_file()
         raise click.ClickException(f"{OWN_FILE} exists already" if is_own else f"{FILE} has a table {TABLE} already")
-    name, text = FILE if (folder / FILE).exists() else OWN_FILE, ""
+    name = FILE if (folder / FILE).exists() else OWN_FILE
+    text = ""
     if entries := _find_entries(folder):
         text += MANIFESTS.format(entries="".join(f"  {entry},\n" for entry in entries.values()))
         for application in entries:

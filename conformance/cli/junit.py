@@ -29,7 +29,8 @@ def write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
     counts = {f"{outcome}s": str(outcomes.count(outcome)) for outcome in ("failure", "error")}
     suite = ElementTree.Element("testsuite", {"name": "kubeproof", "tests": str(len(results)), "time": seconds, **counts})
     for result, outcome in zip(results, outcomes, strict=True):
-        name, time = printable(title_of(result)), f"{result.seconds:.3f}"
+        name = printable(title_of(result))
+        time = f"{result.seconds:.3f}"
         case = ElementTree.SubElement(suite, "testcase", classname=f"kubeproof.{result.kind}", name=name, time=time)
         text = escape("\n".join(map(click.unstyle, _lines(result))))
         if (first := findings_of(result)[0]) is not result:

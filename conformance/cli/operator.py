@@ -122,7 +122,8 @@ def operator(
             options = options._replace(faults=configured.faults)
         if context.get_parameter_source("patience") is ParameterSource.DEFAULT:
             options = options._replace(patience_s=configured.patience)
-        command, service_account = (*words_of(configured.command),), service_account or configured.service_account
+        command = (*words_of(configured.command),)
+        service_account = service_account or configured.service_account
         stubs = stubs or (*configured.stubs,)
         network = network or configured.network
     job = _job(plan, command, options._replace(service_account=service_account), network or "loopback", stubs)

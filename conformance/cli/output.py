@@ -75,7 +75,8 @@ def findings_of(result: Result) -> list[Result]:
 
 
 def _finding(result: Result, violation: Mapping[str, Any]) -> Result:
-    file, line = violation["file"], violation["line"] or 1
+    file = violation["file"]
+    line = violation["line"] or 1
     place: Mapping[str, Any] = next(iter(violation.get("places", ())), {})
     story = [item["what"] for item in violation.get("evidence", ()) if item["line"] is None]
     advice = [f"fix: {each['what']}" for each in violation.get("suggestions", ())]

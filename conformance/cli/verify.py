@@ -120,7 +120,8 @@ def _manifests(
 
     invariants, accepted = expectations(folder)
     for settings in manifests_of(project, folder):
-        executor, runs = cluster or processes(available_processors()), None if out is None else str(out)
+        executor = cluster or processes(available_processors())
+        runs = None if out is None else str(out)
         results = partial(results_of, settings, invariants=invariants, accepted=accepted, out=runs, executor=executor)
         yield from event_jobs(settings.subject, results, close, is_alone=len(project.manifests) == 1)
 

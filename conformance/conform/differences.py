@@ -42,7 +42,8 @@ class _Writes(NamedTuple):
 
 def differences(real: Record, reference: Record, setup: Mapping[Key, Object]) -> list[str]:
     """Return a sentence for each difference, first those of the acts. Equal differences in other tests have equal sentences."""
-    ours, theirs = _summarize(real, setup), _summarize(reference, setup)
+    ours = _summarize(real, setup)
+    theirs = _summarize(reference, setup)
     return [*_compare_acts(ours.acts, theirs.acts), *_compare_statuses(ours.statuses, theirs.statuses)]
 
 

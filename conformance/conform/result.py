@@ -47,7 +47,9 @@ def check_component(name: str, subject: Subject, options: Options, limits: Limit
     }
     message = result.message
     if result.verdict is Verdict.HOLDS and (gaps := _list_unreadable(campaign)):
-        result, message, details["gaps"] = replace(result, verdict=Verdict.UNKNOWN), "; ".join(gaps), gaps
+        result = replace(result, verdict=Verdict.UNKNOWN)
+        message = "; ".join(gaps)
+        details["gaps"] = gaps
     if result.verdict is Verdict.HOLDS and hazards:
         message = f"apart from {counted(len(hazards), 'known hazard')}, {message}"
     return replace(result, subject=name, message=message, details=details)

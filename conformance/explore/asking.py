@@ -61,13 +61,16 @@ class Askers:
     """This process and its children. A context manager that ends the children."""
 
     def __init__(self, model: Model, parts: Parts, processes: int) -> None:
-        self._system, self._names = model.system, model.component_names
+        self._system = model.system
+        self._names = model.component_names
         self._parts = parts
         self._wanted = processes - 1 if sys.platform != "win32" else 0
         self._children: list[Channel] = []
-        self._answered, self._spent_s = 0, 0.0
+        self._answered = 0
+        self._spent_s = 0.0
         self._long_s = 0.0  # the time for queries that could have been shared
-        self._shared, self._shared_s = 0, 0.0
+        self._shared = 0
+        self._shared_s = 0.0
 
     def __enter__(self) -> Askers:
         return self
@@ -151,7 +154,8 @@ class Askers:
 
     def _answer(self, query: Query) -> Answer:
         """Call the system. A note on its exceptions names the component and the event."""
-        (component, state, message), system = query, self._system
+        (component, state, message) = query
+        system = self._system
         cause: object = message or "its events"
         try:
             if message is not None:

@@ -35,7 +35,8 @@ class Channel:
 
     def send(self, content: object) -> None:
         """Send something, with the objects that it names. Raises BrokenPipeError if the other end is closed."""
-        unsent, self._unsent = self._unsent, []
+        unsent = self._unsent
+        self._unsent = []
         self._connection.send_bytes(pickle.dumps((unsent, content), pickle.HIGHEST_PROTOCOL))
 
     def receive(self) -> Any:

@@ -112,7 +112,8 @@ def _top(name: str) -> tuple[list[Path], list[Path]]:
 
 def _in_folder(folder: Path, name: str) -> tuple[list[Path], list[Path]]:
     """The same for a module in a package."""
-    module, package = folder / f"{name}.py", folder / name
+    module = folder / f"{name}.py"
+    package = folder / name
     if package.is_dir():
         start = package / "__init__.py"
         return [start] if start.is_file() else [], [package]

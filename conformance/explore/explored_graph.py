@@ -102,7 +102,8 @@ class ExploredGraph(FairGraph):
         source, _, via = self._search.edges
         locals_ = self.rows[source]
         order = np.argsort(table.keys)
-        keys, receipts = table.keys[order], table.values[order]
+        keys = table.keys[order]
+        receipts = table.values[order]
         delivering = np.flatnonzero(via < 0).astype(np.int32)
         arriving = deque([(delivering, -1 - via[delivering])])
 

@@ -189,7 +189,8 @@ class Exploration:
         for component, state in enumerate(self.model.system.initial()):
             row[0, component] = self.steps.local_id(component, state)
         row[0, self._components] = BudgetTable.FIRST
-        room.parents[0], room.reached[0] = -1, 0
+        room.parents[0] = -1
+        room.reached[0] = 0
         note_first(self._world, self.steps.table(), row[0], self._seen.table, self._seen.numbers)
         self._frontier.keep(0, 1)
         self.statistics.distinct = 1
@@ -211,7 +212,8 @@ class Exploration:
         """Expand all rows of the level. Returns whether new states were found."""
         workers = len(self._workers)
         size = PIECE if workers == 1 else min(PIECE, max(PIECE_MIN, self.statistics.levels[-1] // (PIECES_EACH * workers)))
-        pieces, every_row = iter(self._frontier.pieces(size)), np.arange(size, dtype=np.int32)
+        pieces = iter(self._frontier.pieces(size))
+        every_row = np.arange(size, dtype=np.int32)
         waiting: deque[Task] = deque()
         at_once = TASKS_MIN
         self.statistics.levels.append(0)
@@ -235,7 +237,8 @@ class Exploration:
         """
         self._limits.check()
         each: Callable[..., Iterator[Any]] = map if len(self._workers) == 1 else executor.map
-        known, workers = self.statistics.distinct, len(self._workers)
+        known = self.statistics.distinct
+        workers = len(self._workers)
         self._seen.make_room(known + 2 * workers * FOUND_MAX, each)
         share = (self._seen.room - known) // workers - FOUND_MAX
         shares = each(lambda worker: self._work(worker, waiting, share), self._workers)
@@ -254,7 +257,8 @@ class Exploration:
 
     def _work(self, worker: Worker, waiting: deque[Task], share: int) -> list[Report]:
         """Expand tasks until there are none, or no room for further states."""
-        reports, found = [], 0
+        reports = []
+        found = 0
         while waiting and found <= share:
             try:
                 task = waiting.popleft()

@@ -102,7 +102,8 @@ def is_fair(model: Model, loop: Sequence[GlobalState], unfair: frozenset[str]) -
     for state, following in zip(loop, [*loop[1:], loop[0]], strict=True):
         possible: set[Hashable] = set()
         for move in moves(model, state):
-            reached, kind = take(model, state, move), _kind(model, move)
+            reached = take(model, state, move)
+            kind = _kind(model, move)
             if kind is not None and move.name not in unfair and reached is not None and is_inside(model, reached[1]):
                 possible.add(kind)
                 if reached[1] == following:

@@ -116,7 +116,8 @@ class Chunks:
             if filled:
                 self._next.append(_packed(chunk[:filled], self._reached[worker]))
                 self._open[worker] = chunk, 0
-        self._level, self._next = deque(self._next), []
+        self._level = deque(self._next)
+        self._next = []
 
     def store(self) -> Ints:
         return np.empty((0, self._width), np.int32)

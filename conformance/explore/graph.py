@@ -70,7 +70,8 @@ def _states(graph: Graph, numbers: Iterator[int]) -> Iterator[GlobalState]:
 
 def decoded(graph: Graph, row: list[int]) -> GlobalState:
     """The global state that a row represents."""
-    steps, model = graph.steps, graph.model
+    steps = graph.steps
+    model = graph.model
     components = len(model.component_names)
     locals_ = tuple(steps.ids.states[local] for local in row[:components])
     messages: list[UnderWay] = [steps.ids.messages[message] for message in row[components + 1 :] if message >= 0]

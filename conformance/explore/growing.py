@@ -31,7 +31,9 @@ class Growing:
     def array(self) -> Any:
         """The array, in which all contents may be changed."""
         if self._waiting:
-            start, waiting, self._waiting = self._length, self._waiting, []
+            start = self._length
+            waiting = self._waiting
+            self._waiting = []
             self.reserve(start + len(waiting) - 1)
             self._array[start : self._length] = waiting
         return self._array
@@ -45,7 +47,8 @@ class Growing:
         """Replace the contents. Raises ValueError if the new ones differ in type or width."""
         if filled.dtype != self._array.dtype or filled.shape[1:] != self._array.shape[1:]:
             raise ValueError(f"expected {self._array.dtype}, {self._array.shape[1:]}; got {filled.dtype}, {filled.shape[1:]}")
-        self._length, self._waiting = 0, []
+        self._length = 0
+        self._waiting = []
         if len(filled):
             self.reserve(len(filled) - 1)
             self._array[: len(filled)] = filled
@@ -75,9 +78,11 @@ class Table:
     def make_room(self, entries: int) -> None:
         """Grow until this many entries fill at most half of the table."""
         while 2 * entries > len(self.keys):
-            keys, values = np.zeros(2 * len(self.keys), np.uint64), np.zeros(2 * len(self.keys), np.int32)
+            keys = np.zeros(2 * len(self.keys), np.uint64)
+            values = np.zeros(2 * len(self.keys), np.int32)
             copy_table(self.keys, self.values, keys, values)
-            self.keys, self.values = keys, values
+            self.keys = keys
+            self.values = values
 
 
 class Keys:

@@ -53,8 +53,10 @@ class Combinations:
 
     def __init__(self, components: int, *, asks_ends: bool) -> None:
         self.questions: list[Question] = []
-        self._components, self._asks_ends = components, asks_ends
-        self._judged, self._ended = Keys(), Keys()
+        self._components = components
+        self._asks_ends = asks_ends
+        self._judged = Keys()
+        self._ended = Keys()
         self._lock = Lock()
         self._everyone = _asked(components, [components])
         self.ask_about([])

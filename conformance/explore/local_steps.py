@@ -174,10 +174,12 @@ class LocalSteps:
         if step is None:
             return NOT_ENABLED
         if step.beyond is not None:
-            cost, step = self.budgets.bound_cost(kind, step.beyond), Step(self.ids.states[local])
+            cost = self.budgets.bound_cost(kind, step.beyond)
+            step = Step(self.ids.states[local])
         if len(step.sends) > SENDS_MAX:
             raise ValueError(f"{len(step.sends)} messages in one step: expected at most {SENDS_MAX}")
-        number, component = len(self._steps), self.ids.locals[local][0]
+        number = len(self._steps)
+        component = self.ids.locals[local][0]
         simple = self._model.network is not Network.FIFO and not any(message.synchronous for message in step.sends)
         simple &= kind != RECEIVE or cost == NO_COST  # only chains of steps look at the cost of receiving
         state = local if step.state is self.ids.states[local] else self.ids.local_id(component, step.state)
@@ -206,7 +208,8 @@ class LocalSteps:
 
     def _add_words(self) -> None:
         """Compute the words of the new steps."""
-        first, last = len(self._step_words), len(self._steps)
+        first = len(self._step_words)
+        last = len(self._steps)
         if first < last:
             self._step_words.reserve(last - 1)
             is_kept = self._model.network is Network.KEPT

@@ -34,7 +34,9 @@ class File:
     def imported(self) -> Iterator[ModuleType]:
         """Import the file with the module search path of `python FILE.py`. Its modules are forgotten in the end."""
         self._others = {name for name in sys.modules if "." not in name}
-        folder, search_path, wrote_bytecode = str(self.path.parent), sys.path[:], sys.dont_write_bytecode
+        folder = str(self.path.parent)
+        search_path = sys.path[:]
+        wrote_bytecode = sys.dont_write_bytecode
         sys.dont_write_bytecode = True
         outer_modules = set(saving.own_modules)
         try:
@@ -48,7 +50,8 @@ class File:
         except (Exception, SystemExit) as error:
             raise self.explained(error) from error
         finally:
-            sys.path[:], sys.dont_write_bytecode = search_path, wrote_bytecode
+            sys.path[:] = search_path
+            sys.dont_write_bytecode = wrote_bytecode
             saving.own_modules.intersection_update(outer_modules)
             for name in self._modules():
                 del sys.modules[name]
@@ -91,7 +94,8 @@ class File:
         """Return InvalidInput with the user's line that raised this, or the error itself if it is not from the user's file."""
         if isinstance(error, SyntaxError) and error.filename and Path(error.filename).parent == self.path.parent:
             return self.wrong(f"expected Python: {error.msg}", Path(error.filename), error.lineno)
-        files, frames = self._files(), traceback.extract_tb(error.__traceback__)
+        files = self._files()
+        frames = traceback.extract_tb(error.__traceback__)
         for frame in reversed(frames):
             path = Path(frame.filename)
             if path in files or path.parent == self.path.parent:  # a module that cannot be imported is not loaded

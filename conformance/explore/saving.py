@@ -44,7 +44,8 @@ def key_of(code: Iterable[Path], *parts: object) -> str:
     A user's `code` has just been imported. If another file has changed since its import, nobody knows what runs, and the key is
     that of nothing.
     """
-    digest, code = sha256(repr(parts).encode()), [*code]
+    digest = sha256(repr(parts).encode())
+    code = [*code]
     imported_now = {path for path in code if not path.is_relative_to(PACKAGE)}
     for path in files_of([*code, *FORMAT]):
         if path not in imported_now and path.stat().st_mtime > kubeproof.IMPORTED_AT:

@@ -23,8 +23,11 @@ from kubeproof.conformance.explore.compiled.tables import LINE, OVERHANG, SHORT_
 SLOTS_MIN = 1 << 20
 LARGE = 1 << 24
 """The number of slots (128 MiB) from which on saving memory has priority."""
-LOAD_MAX, LOAD_MAX_LARGE = 0.5, 0.9
-GROWTH, GROWTH_LARGE, GROWTH_SHORT = 4.0, 1.5, 1.25
+LOAD_MAX = 0.5
+LOAD_MAX_LARGE = 0.9
+GROWTH = 4.0
+GROWTH_LARGE = 1.5
+GROWTH_SHORT = 1.25
 SHORT_FROM = 5 << 25
 """The number of slots (1.25 GiB) from which on fingerprints are shortened: their lines must be at least LINES_MIN."""
 LINES_MIN = -(-(1 << 32) // 255)
@@ -86,7 +89,8 @@ class Seen:
             self._grow(grown(slots), each)
 
     def _grow(self, slots: int, each: Callable[..., Iterable[Any]]) -> None:
-        (words, lines), numbers = self._memory, self.numbers
+        (words, lines) = self._memory
+        numbers = self.numbers
         self._make(slots)
 
         def move_lines(start: int, piece: Words) -> None:

@@ -52,7 +52,8 @@ class _Tested:
     """The system of a model with a symmetry. Images are listed in the order of the permutations, the identity first."""
 
     def __init__(self, model: Model) -> None:
-        self._model, self._names = model, model.component_names
+        self._model = model
+        self._names = model.component_names
         self._system = Remembering(model.system)
         self.initial, self.step = self._system.initial, self._system.step
         self._permutations = renamings(model)
@@ -67,15 +68,18 @@ class _Tested:
         """The events of a state. Those of its images may have other names and arguments, but have the same effects."""
         for at, image in [*enumerate(self._images(state))][1:]:
             other = self._permutations[at][component]
-            ours, theirs = self._own_steps(component, state, at), self._own_steps(other, image, 0)
+            ours = self._own_steps(component, state, at)
+            theirs = self._own_steps(other, image, 0)
             for one, missing in ((component, ours.keys() - theirs.keys()), (other, theirs.keys() - ours.keys())):
                 if missing:
                     name = min((ours | theirs)[each] for each in missing)
                     raise self._differ(f"event {name} of {self._names[one]}", component, state, at)
             for joint, counterpart in zip(self._model.joint_events, self._joints[at], strict=True):
-                part, its_image = joint.parts[component], counterpart.parts[other]
+                part = joint.parts[component]
+                its_image = counterpart.parts[other]
                 if part is not None and its_image is not None:
-                    step, its_step = self.step(component, state, part), self.step(other, image, its_image)
+                    step = self.step(component, state, part)
+                    its_step = self.step(other, image, its_image)
                     if self._effect(step, at) != self._effect(its_step, 0):
                         raise self._differ(f"joint event {joint.name}", component, state, at)
         return self._system.events(component, state)
@@ -119,9 +123,11 @@ class _Tested:
         """What an image of a step changes. Messages to different components are sent in no particular order."""
         if step is None or step.beyond is not None:
             return step and step.beyond
-        sends, in_order = Counter[Hashable](), Counter[int]()
+        sends = Counter[Hashable]()
+        in_order = Counter[int]()
         for message in step.sends:
-            renamed, keeps_order = self._message(message, at), message.synchronous or self._model.network is Network.FIFO
+            renamed = self._message(message, at)
+            keeps_order = message.synchronous or self._model.network is Network.FIFO
             in_order[message.to] += keeps_order
             sends[self._values.number(renamed), in_order[message.to] * keeps_order] += 1
         cuts = frozenset(self._permutations[at][each] for each in step.cuts)
@@ -161,6 +167,7 @@ class _Tested:
             raise ValueError(f"symmetry: rename: {error!r} for {value!r}") from error
 
     def _differ(self, what: str, component: int, state: Local, at: int) -> ValueError:
-        one, other = self._names[component], self._names[self._permutations[at][component]]
+        one = self._names[component]
+        other = self._names[self._permutations[at][component]]
         states = f"{one} in state {state!r} and {other} in state {self._images(state)[at]!r}"
         return ValueError(f"symmetry: {what}: expected equivalent steps of {states}; correct or remove the symmetry")

@@ -288,4 +288,5 @@ DROP = "drops"
 DUPLICATE = "duplicates"
 
 # The names of the network's bounds.
-MESSAGES, LINK = "messages_max", "link_max"
+MESSAGES = "messages_max"
+LINK = "link_max"

@@ -97,7 +97,8 @@ class Walker:
 
     def _walk(self) -> tuple[Property, list[Move]] | None:
         likings: dict[Hashable, float] = {}
-        state, path = first_state(self._model), list[Move]()
+        state = first_state(self._model)
+        path = list[Move]()
         for _ in range(LENGTH):
             self._limits.check()
             chosen = self._chosen(state, likings)
@@ -188,12 +189,14 @@ class Walker:
     def _shrunk(self, wanted: Property, path: list[Move]) -> list[Move]:
         size = max(1, len(path) // 2)
         while size:
-            at, shorter = 0, False
+            at = 0
+            shorter = False
             while at < len(path):
                 self._limits.check()
                 kept = self._kept(wanted, path[:at] + path[at + size :])
                 if kept is not None and len(kept) < len(path):
-                    path, shorter = kept, True
+                    path = kept
+                    shorter = True
                 else:
                     at += size
             size = size if shorter and size == 1 else size // 2
@@ -207,7 +210,8 @@ class Walker:
             if shorter is None:
                 at += 1
             else:
-                path, at = self._shrunk(wanted, shorter), 0
+                path = self._shrunk(wanted, shorter)
+                at = 0
         return path
 
     def _short_cut(self, wanted: Property, path: list[Move], at: int) -> list[Move] | None:

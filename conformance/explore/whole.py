@@ -60,10 +60,12 @@ class WholeExploration:
         has_more = model.symmetry or model.eventually or model.may_end or model.joint_events or model.messages_max or model.labels
         if has_more or len(model.component_names) != 1 or any(each is not None for each in model.budgets.values()):
             raise ValueError("is_whole: expected one component that keeps its own budgets, and only safety and recovery")
-        self.model, self.statistics = model, Statistics()
+        self.model = model
+        self.statistics = Statistics()
         self.witnessed: dict[str, int] = {}
         self.applies: dict[str, bool] = {}
-        self._limits, self._progress = limits, progress
+        self._limits = limits
+        self._progress = progress
         self._states: list[Local] = []
         self._numbers: dict[Local, int] = {}
         self._parents = array("i")
@@ -117,7 +119,8 @@ class WholeExploration:
 
     def _begin_level(self) -> None:
         """Count the states that the last level has found, and check them."""
-        found, model = self.statistics, self.model
+        found = self.statistics
+        model = self.model
         level = [(each,) for each in self._states[self._expanded :]]
         found.levels.append(len(level))
         found.distinct, found.depth = len(self._states), len(found.levels) - 1
@@ -128,7 +131,8 @@ class WholeExploration:
 
         for each in (*model.sometimes, *model.observable):
             if each.id not in self.witnessed and (number := first(each, each not in model.observable)) is not None:
-                self.witnessed[each.id], self._witnesses[each.id] = found.depth, number
+                self.witnessed[each.id] = found.depth
+                self._witnesses[each.id] = number
         broken = [(number, at) for at, each in enumerate(model.always) if (number := first(each, False)) is not None]
         if broken:
             number, at = min(broken)
@@ -137,8 +141,12 @@ class WholeExploration:
             self._progress(self)
 
     def _expand_level(self) -> None:
-        system, found, states, numbers = cast(Whole, self.model.system), self.statistics, self._states, self._numbers
-        edges, parents = self._edges, self._parents
+        system = cast(Whole, self.model.system)
+        found = self.statistics
+        states = self._states
+        numbers = self._numbers
+        edges = self._edges
+        parents = self._parents
         for source in range(self._expanded, len(states)):
             if not source % CHECK_EVERY:
                 self._count()
@@ -167,13 +175,15 @@ class WholeExploration:
         """Raise NotReached if there is a state from which the goal is unreachable."""
         allowed = [edges for (_, costs), edges in self._edges.items() if {*wanted.without}.isdisjoint(budgets_of(costs))]
         pairs = np.concatenate([np.empty(0, np.int64), *map(np.asarray, allowed)])
-        source, target = (pairs >> 32).astype(np.intc), pairs.astype(np.intc)
+        source = (pairs >> 32).astype(np.intc)
+        target = pairs.astype(np.intc)
         states = [(each,) for each in self._states]
         reaches, is_due = (np.array(results(wanted.id, each, states)) for each in (wanted.goal, wanted.when))
         while (is_next := reaches[target] & ~reaches[source]).any():
             reaches[source[is_next]] = True
             is_open = ~reaches[source]
-            source, target = source[is_open], target[is_open]
+            source = source[is_open]
+            target = target[is_open]
         if (stuck := is_due & ~reaches).any():
             raise NotReached(wanted, Lasso(self.way_to(int(np.argmax(stuck))), []))
         self.applies[wanted.id] = bool(is_due.any())

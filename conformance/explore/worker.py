@@ -78,7 +78,8 @@ class Worker:
         self.edges = Edges(np.empty(0, np.int32), np.empty(0, np.int32), np.empty(0, np.int32), np.zeros(1, np.int64))
         self.ended: list[int] = []
         self._is_simple = not (world.numbered or world.fifo or len(world.joint) or (world.kept and world.images > 1))
-        self._batch, self._successors = _batch(model, world), _successors(model, world)
+        self._batch = _batch(model, world)
+        self._successors = _successors(model, world)
         self._received: Words = np.empty((0, 1 + world.images), np.uint64)
         self._rows: Ints = np.empty((PIECE, world.components + 1 + model.messages_max), np.int32)
         self._asks = Asks(
@@ -103,7 +104,10 @@ class Worker:
 
     def expand(self, task: Task, known: KnownSteps, seen: Seen, frontier: Frontier, depth: int) -> Report:
         """Visit successors of the task's rows, which are at this depth, until it is done, or until tables must grow."""
-        asks, steps, piece, rows = self._asks, known.table, task.piece, task.piece.rows(self._rows)
+        asks = self._asks
+        steps = known.table
+        piece = task.piece
+        rows = task.piece.rows(self._rows)
         asks.counts[:] = 0
         most = max(FOUND_MAX, len(self._batch.word))
         room = frontier.room(self._number, most)

@@ -55,7 +55,8 @@ def described(model: Model, operation: Operation) -> str:
 def explain(model: Model, history: History, found: Found, limits: Limits) -> Explanation:
     """Explain the result of a search that got stuck. The explanation has no core if a limit was reached."""
     assert found.stuck is not None
-    end, prefix = history[found.stuck].end, [history[index] for index in found.order]
+    end = history[found.stuck].end
+    prefix = [history[index] for index in found.order]
     if model.look_ahead(history) is not None or _is_legal(model, _until(history, end), limits):
         # the search has used answers that came later
         end, prefix = _longest_prefix(model, history, prefix, limits)
@@ -84,7 +85,8 @@ def _is_legal(model: Model, history: History, limits: Limits) -> bool:
 def _longest_prefix(model: Model, history: History, prefix: list[Operation], limits: Limits) -> tuple[float, list[Operation]]:
     """Return the first return after which no order is legal, and a legal order of what was before it."""
     ends = sorted(each.end for each in history if each.end != NEVER)
-    legal, illegal = -1, len(ends) - 1
+    legal = -1
+    illegal = len(ends) - 1
     while illegal - legal > 1:
         middle = (legal + illegal) // 2
         known = _until(history, ends[middle])
@@ -93,7 +95,8 @@ def _longest_prefix(model: Model, history: History, prefix: list[Operation], lim
         except (OutOfSteps, LimitReached):
             break
         if found.stuck is None:
-            legal, prefix = middle, [known[index] for index in found.order]
+            legal = middle
+            prefix = [known[index] for index in found.order]
         else:
             illegal = middle
     return ends[illegal], prefix
@@ -136,7 +139,8 @@ def fewest(items: Sequence[Item], is_illegal: Callable[[list[Item]], bool], atte
     needed: list[Item] = []
     rest = [*items]
     while rest and not is_illegal(needed):
-        legal, illegal = 0, len(rest)
+        legal = 0
+        illegal = len(rest)
         while illegal - legal > 1:
             attempts -= 1
             middle = (legal + illegal) // 2

@@ -49,7 +49,10 @@ def search(model: Model, history: History, limits: Limits, most_steps: int | Non
 
 class _Search:
     def __init__(self, model: Model, history: History, limits: Limits, most_steps: int | None) -> None:
-        self._model, self._history, self._limits, self._most_steps = model, history, limits, most_steps
+        self._model = model
+        self._history = history
+        self._limits = limits
+        self._most_steps = most_steps
         self._prune = model.look_ahead(history)
         self._position = 0
         self._steps = 0

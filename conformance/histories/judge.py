@@ -38,7 +38,8 @@ def judge(model: Model, history: History, limits: Limits) -> Linearizability:
     """Check a history against a model."""
     parts = partitioned(history, model.partition)
     orders: list[list[Operation]] = []
-    steps, limit = FIRST_STEPS, ""
+    steps = FIRST_STEPS
+    limit = ""
     while parts and not limit:
         waiting = []
         for part in parts:
@@ -53,7 +54,8 @@ def judge(model: Model, history: History, limits: Limits) -> Linearizability:
                 if found.stuck is not None:
                     return Linearizability(Verdict.VIOLATED, [], explain(model, part, found, limits))
                 orders.append(_confirmed(model, part, found))
-        parts, steps = waiting, steps * MORE_STEPS
+        parts = waiting
+        steps = steps * MORE_STEPS
         if parts and steps > MOST_STEPS:
             limit = f"limit of {MOST_STEPS:,} steps for one search reached"
     return Linearizability(Verdict.UNKNOWN if limit else Verdict.HOLDS, orders, limit=limit)

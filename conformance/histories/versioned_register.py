@@ -25,7 +25,8 @@ class VersionedRegister(KeyValue):
             is_right = seen in (None, value)
         else:
             is_right = request[0] == "write" or request[2] == value
-            version, value = version + 1, request[-1]
+            version = version + 1
+            value = request[-1]
         return (version, value) if is_right and seen_version in (None, version) else REJECTED
 
     def look_ahead(self, history: History) -> Prune | None:

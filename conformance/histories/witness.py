@@ -13,7 +13,8 @@ def is_witness(model: Model, history: History, order: Sequence[int]) -> bool:
     returned = {index for index, each in enumerate(history) if each.end != NEVER}
     if len(set(order)) != len(order) or not returned <= set(order):
         return False
-    state, latest_call = model.initial, -NEVER
+    state = model.initial
+    latest_call = -NEVER
     for index in order:
         operation = history[index]
         if operation.end < latest_call:

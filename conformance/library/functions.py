@@ -41,7 +41,8 @@ def check(
     """
     from kubeproof.conformance.check import check_file, check_merged
 
-    names, limits = [os.fspath(path) for path in paths], Limits(time_limit_s, memory_limit_mb)
+    names = [os.fspath(path) for path in paths]
+    limits = Limits(time_limit_s, memory_limit_mb)
     if not names:
         raise TypeError("check() needs a path")
     assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": scheduler_profiles}
@@ -98,7 +99,8 @@ def explore(
 
 def _source(function: Callable[..., Model]) -> str:
     """A function as FILE.py:NAME."""
-    file, name = getsourcefile(function), getattr(function, "__qualname__", "")
+    file = getsourcefile(function)
+    name = getattr(function, "__qualname__", "")
     if file is None or not name.isidentifier():
         raise InvalidInput(name or repr(function), None, "expected a function at the top of a Python file")
     return f"{file}:{name}"
@@ -133,7 +135,8 @@ def manifests(
         accepted = [configured(msgspec.convert(each, Accept), "manifests()", None) for each in accept]
     except msgspec.ValidationError as error:
         raise InvalidInput("manifests()", None, str(error)) from None
-    limits, folder = Limits(time_limit_s, memory_limit_mb), None if out is None else os.fspath(out)
+    limits = Limits(time_limit_s, memory_limit_mb)
+    folder = None if out is None else os.fspath(out)
     results = results_of(wanted, limits, read_invariants(invariants, "manifests()"), accepted, out=folder, suggest=suggestions)
     return [outcome(Examined, each, manifests_lines) for each in results]
 
@@ -182,7 +185,8 @@ def simulate(
     from kubeproof.conformance.scenarios.scenario import switches
     from kubeproof.conformance.systems.raft.simulation import simulate as simulate_raft
 
-    limits, target = Limits(time_limit_s, memory_limit_mb), None if out is None else os.fspath(out)
+    limits = Limits(time_limit_s, memory_limit_mb)
+    target = None if out is None else os.fspath(out)
     result = simulate_raft(
         "raft",
         nodes=nodes,

@@ -57,7 +57,8 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
         return self.text
 
     def _repr_html_(self) -> str:
-        verdict, text = self.verdict.value.upper(), escape(self.text)
+        verdict = self.verdict.value.upper()
+        text = escape(self.text)
         shown = f'<b style="color: {COLOURS[self.verdict]}">{verdict}</b>'
         return f"<pre>{text.replace(verdict, shown, 1)}</pre>"
 

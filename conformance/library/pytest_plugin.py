@@ -68,7 +68,8 @@ def kubeproof_cluster(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, object]:
     """Judge the recordings of a test that has passed."""
     done = yield
-    recording, folder = pyfuncitem.funcargs.get(FIXTURE), pyfuncitem.funcargs.get("tmp_path", Path())
+    recording = pyfuncitem.funcargs.get(FIXTURE)
+    folder = pyfuncitem.funcargs.get("tmp_path", Path())
     if isinstance(recording, Path):
         _judge(pyfuncitem, [recording])
     for marker in pyfuncitem.iter_markers("kubeproof"):

@@ -33,7 +33,8 @@ def store_requests(*, with_leases: bool = False) -> st.SearchStrategy[Request]:
 @st.composite
 def histories(draw: st.DrawFn, clients_max: int = 4, operations_max: int = 12) -> list[Operation]:
     """Linearizable histories of a key-value store (`kubeproof.conformance.histories`): concurrent, some without an answer."""
-    model, states = KeyValue(), dict[Hashable, Any]()
+    model = KeyValue()
+    states = dict[Hashable, Any]()
     free = [0.0] * draw(st.integers(1, clients_max))
     found = []
     for now in range(1, draw(st.integers(0, operations_max)) + 1):
@@ -63,7 +64,8 @@ def store_machine(
     class StoreMachine(RuleBasedStateMachine):
         def __init__(self) -> None:
             super().__init__()
-            self._send, self._reference = start(), Server.alone()
+            self._send = start()
+            self._reference = Server.alone()
 
         @rule(request=requests)
         def send(self, request: Request) -> None:

@@ -37,7 +37,8 @@ from kubeproof.conformance.nodes.node import (
 from kubeproof.conformance.nodes.node import Event as NodeEvent
 from kubeproof.conformance.run.verdict import InvalidInput
 
-BREAK, BREAKS = "break", "breaks"
+BREAK = "break"
+BREAKS = "breaks"
 RECEIVE = "receive"
 COSTS = {PROPOSE: "proposals", RESTART: "restarts", HEARTBEAT: "heartbeats"}
 """The budget that each event of a node consumes. Other events are unlimited."""

@@ -72,7 +72,8 @@ class Pairs:
 
     def receive(self, number: int, state: State, sender: int, message: Sent) -> Answer | None:
         """Deliver to each its own message."""
-        before, (our_message, their_message) = _pair(state), _pair(message.body)
+        before = _pair(state)
+        (our_message, their_message) = _pair(message.body)
         assert isinstance(our_message, Sent)
         assert isinstance(their_message, Sent)
         ours = _result(lambda: self.ours.receive(number, before.ours, sender, our_message))
@@ -105,7 +106,8 @@ class Pairs:
         """Reduce two results to what is compared."""
         if isinstance(ours, Died) and isinstance(theirs, Died):
             return ours, ours  # each has its own words
-        one, other = _outcome(self.ours, number, ours), _outcome(self.theirs, number, theirs)
+        one = _outcome(self.ours, number, ours)
+        other = _outcome(self.theirs, number, theirs)
         if isinstance(ours, Answer) and isinstance(theirs, Answer):
             assert isinstance(one, Reached)
             assert isinstance(other, Reached)

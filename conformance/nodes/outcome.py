@@ -19,7 +19,8 @@ Cause = system.Event | system.Message
 """The cause of a member's step: an event, a message of another member, or a client's read request."""
 
 
-PANIC, ENABLED = "panic", "enabled"
+PANIC = "panic"
+ENABLED = "enabled"
 
 
 class Reached(NamedTuple):
@@ -83,7 +84,8 @@ def difference(
     """Return the difference between two outcomes, if there is one."""
     if ours == theirs:
         return None
-    one, other = _as_json(ours), _as_json(theirs)
+    one = _as_json(ours)
+    other = _as_json(theirs)
     state = None if before is None else json.decode(before)
     fields = _differing(one, other) if type(ours) is type(theirs) else {PANIC, ENABLED} & {*one, *other}
     return Difference(number, state, described(cause), one, other, tuple(sorted(fields)), tuple(map(described, history)))

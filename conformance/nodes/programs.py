@@ -65,7 +65,8 @@ class Program:
         """Explain how to build the program; None if it is built."""
         if self.is_built():
             return None
-        adapters, toolchain = f"`kubeproof adapters {self.name}`", self.toolchain
+        adapters = f"`kubeproof adapters {self.name}`"
+        toolchain = self.toolchain
         if shutil.which(toolchain.command) is None:
             return f"{self.name} is not built: install {toolchain.name} ({toolchain.page}), then run {adapters}"
         return f"{self.name} is not built: {adapters} does that"

@@ -115,7 +115,8 @@ class WalkingCluster:
         """Choose the next cause, and the member that it concerns."""
         random = self._random
         while self.in_flight and random.random() < DELIVERED:
-            at, chance = random.randrange(len(self.in_flight)), random.random()
+            at = random.randrange(len(self.in_flight))
+            chance = random.random()
             message = self.in_flight[at] if chance < TWICE else self.in_flight.pop(at)
             if not TWICE <= chance < TWICE + LOST and len(self.in_flight) < IN_FLIGHT_MAX:
                 return message.to + 1, message
@@ -194,7 +195,8 @@ class Pair:
 
     def _hold(self, cause: Cause | str, step: system.Step, theirs: Outcome) -> Difference | None:
         ours = of_reference(self._members, self.number, step)
-        before, self._told = self._told or None, ours.told if isinstance(ours, Reached) else b""
+        before = self._told or None
+        self._told = ours.told if isinstance(ours, Reached) else b""
         self._state = step.state
         self.sends = [message for message in step.sends if isinstance(message.body, Message)]
         return difference(self.number, before, cause, ours, theirs, tuple(self.history))
@@ -210,7 +212,8 @@ def _shrunk(pair: Pair, found: Difference) -> Difference:
             shorter = history[:at] + history[at + size :]
             again = pair.differs(shorter)
             if again is not None and again.fields == found.fields:
-                found, history = again, tuple(pair.history)
+                found = again
+                history = tuple(pair.history)
             else:
                 at += size
         size //= 2

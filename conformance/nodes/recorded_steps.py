@@ -70,7 +70,8 @@ def replay_steps(path: Path, limits: Limits) -> Result:
     header = json.decode(first, type=Header)
     if not lines:
         return Result(str(path), "check", Verdict.INVALID, message="expected at least one step, got only the header")
-    verdict, message = Verdict.HOLDS, f"the reference takes {len(lines):,} steps as {header.library} does"
+    verdict = Verdict.HOLDS
+    message = f"the reference takes {len(lines):,} steps as {header.library} does"
     try:
         if difference := _first_difference(Members(Setup(**header.setup)), lines, limits):
             verdict, message = Verdict.VIOLATED, f"{difference} than in {header.library}; `kubeproof compare` names the fields"
@@ -83,7 +84,8 @@ def replay_steps(path: Path, limits: Limits) -> Result:
 
 def _first_difference(members: Members, lines: list[bytes], limits: Limits) -> str:
     initial = members.initial()
-    number, state = 0, None
+    number = 0
+    state = None
     for line, text in enumerate(lines, 2):
         recorded = json.decode(text, type=Step)
         if recorded.event == INIT:

@@ -65,7 +65,8 @@ def retake(child: Child, way: Way) -> None:
 
 def random_way(model: Model, steps: int, random: Random) -> Way:
     """Take random steps of a model: this many, or fewer if there are no successors."""
-    state, way = first_state(model), Way()
+    state = first_state(model)
+    way = Way()
     while len(way) < steps and (following := _following(model, state, random)):
         way.append(following)
         state = following[1]
@@ -101,7 +102,8 @@ class Alone:
             return
         assert isinstance(expected.state, Member)
         assert isinstance(expected.state.state, State)
-        was, now = expected.state.state.told, self._conversation.told(behind)
+        was = expected.state.state.told
+        now = self._conversation.told(behind)
         if was != now:
             raise self._failed(position, difference(was, now))
         self._require(position, "sends", _sends(expected), [sent(each) for each in stepped.sends])

@@ -12,7 +12,8 @@ from kubeproof.conformance.operators.properties import GROUP_ID
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.verdict import InvalidInput
 
-OPTION, KEY = "--accept", "accept"
+OPTION = "--accept"
+KEY = "accept"
 
 
 def accept(file: str, groups: Iterable[str]) -> None:
@@ -46,7 +47,8 @@ def with_group(text: str, group: str) -> str:
     if key is None or value is None:
         if root.flow_style:
             return _inserted(text, root.start_mark.index + 1, f'"{KEY}": [{item}], ')
-        end, indent = root.end_mark.index, " " * root.value[0][0].start_mark.column
+        end = root.end_mark.index
+        indent = " " * root.value[0][0].start_mark.column
         start = "" if text[:end].endswith("\n") else newline
         return _inserted(text, end, f"{start}{indent}{KEY}:{newline}{indent}- {item}{newline}")
     if not isinstance(value, yaml.SequenceNode):  # null

@@ -54,7 +54,8 @@ def tests_per_processor(samples: Sequence[Record]) -> int:
 
     The silences count twice, since a restarted operator waits for its timers again. Neither figure grows with the machine's load.
     """
-    silence_s, processor_s = sum(each.total_silence_s for each in samples), sum(each.processor_s for each in samples)
+    silence_s = sum(each.total_silence_s for each in samples)
+    processor_s = sum(each.processor_s for each in samples)
     return min(TESTS_PER_PROCESSOR + round(2 * silence_s / processor_s if processor_s else 0), TESTS_PER_PROCESSOR_MAX)
 
 
@@ -211,7 +212,8 @@ class Campaign(ABC):
         self._settle()
 
     def _selected(self, cases: Sequence[Case]) -> list[Case]:
-        only, replay = self.options.only, self.options.replay
+        only = self.options.only
+        replay = self.options.replay
         if not cases or not (only or replay):
             return [*cases]
         is_single = len(cases[0].faults) == 1
@@ -338,7 +340,8 @@ class Campaign(ABC):
         return "operator", program_digest(), self.operator, self.plan.invariants, sorted(self.plan.accepted), options, stamps
 
     def _progress(self) -> str:
-        left, groups = len(self.ledger.having(Status.WAITING)), len(self.ledger.groups())
+        left = len(self.ledger.having(Status.WAITING))
+        groups = len(self.ledger.groups())
         total = len(self.ledger.entries)
         return (
             f"{total - left:,} of {counted(total, 'test')}, {counted(groups, 'group')} of failures{'' if left else ', replaying'}"

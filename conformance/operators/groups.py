@@ -50,7 +50,8 @@ def _are_related(one: Entry, other: Entry) -> bool:
     """Whether one effect is a part of the other, or both follow the same kind of fault at the same sort of write or watch."""
     if not (one.failure and other.failure and one.status is other.status is Status.CONFIRMED):
         return False
-    first, second = one.failure.findings[0], other.failure.findings[0]
+    first = one.failure.findings[0]
+    second = other.failure.findings[0]
     if first.property == second.property and (first.signature <= second.signature or second.signature <= first.signature):
         return True
     sorts = [[*map(_sort_of, each.case.faults)] for each in (one, other)]
@@ -109,7 +110,8 @@ def diff(differences: Iterable[Difference]) -> Iterator[str]:
     for name, of_object in groupby(differences, lambda each: each.object):
         for number, each in enumerate(of_object):
             if not each.path:
-                expected, got = int(each.expected or 0), int(each.got or 0)
+                expected = int(each.expected or 0)
+                got = int(each.got or 0)
                 yield f"{'+' if got > expected else '-'} {name}" + (f" ({got}, not {expected})" if max(got, expected) > 1 else "")
                 continue
             if not number:
@@ -149,7 +151,8 @@ def _around_fault(events: Sequence[Event]) -> Sequence[Event]:
         return events
     fault = next((number for number, each in enumerate(events) if each.kind == "fault"), 0)
     start = min(max(0, fault - EVENTS_MAX // 4), len(events) - EVENTS_MAX)
-    end, rest = start + EVENTS_MAX * 3 // 4, len(events) - EVENTS_MAX // 4
+    end = start + EVENTS_MAX * 3 // 4
+    rest = len(events) - EVENTS_MAX // 4
 
     def omitted(first: int, last: int) -> list[Event]:
         return [Event(events[first].step, "omitted", f"... {last - first:,} events")] if last > first else []

@@ -17,7 +17,8 @@ from kubeproof.conformance.run.verdict import shortened
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Object
 
-NEVER_READY, NEVER_CONNECTS = "never_ready", "never_connects"
+NEVER_READY = "never_ready"
+NEVER_CONNECTS = "never_connects"
 BUILT_IN_GROUPS = frozenset(kind.group for kind in KINDS)
 READY_COLUMN = re.compile(r"""conditions\[\?\(@\.type *== *["']Ready["']\)\]""")
 CONNECTION_FAILURE = re.compile(

@@ -32,7 +32,8 @@ class OperatorCampaign(Campaign):
 
     def replay_words(self, case: Case) -> list[str]:
         """Return the words of the command that runs one test again."""
-        options, file = self.options, self.plan.file
+        options = self.options
+        file = self.plan.file
         words = ["kubeproof", "operator", f"./{file}" if file.startswith("-") else file, "--replay", str(case)]
         words += ["--service-account", options.service_account] if options.service_account else []
         words += ["--patience", f"{options.patience_s:g}"] if options.patience_s != PATIENCE_S else []

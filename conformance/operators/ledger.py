@@ -136,19 +136,24 @@ class Ledger:
 
     def passed(self, entry: Entry, passed: Pass) -> None:
         """Record that a test has passed."""
-        entry.status, entry.passed, entry.failure = Status.PASSED, passed, None
+        entry.status = Status.PASSED
+        entry.passed = passed
+        entry.failure = None
         self._failed.pop(entry.case, None)
 
     def failed(self, entry: Entry, failure: Failure, *, is_replay: bool = False) -> None:
         """Record a failure. It replaces a confirmed one only if it is confirmed, too."""
         if is_replay or entry.status is not Status.CONFIRMED:
-            entry.status, entry.passed, entry.failure = Status.CONFIRMED if is_replay else Status.FAILED, None, failure
+            entry.status = Status.CONFIRMED if is_replay else Status.FAILED
+            entry.passed = None
+            entry.failure = failure
             self._failed[entry.case] = entry
 
     def undecided(self, entry: Entry) -> None:
         """Record that a test has shown nothing, and run it again unless it has had its tries."""
         entry.tries += 1
-        entry.status, entry.failure = Status.WAITING if entry.tries < TRIES else Status.NOT_REACHED, None
+        entry.status = Status.WAITING if entry.tries < TRIES else Status.NOT_REACHED
+        entry.failure = None
         self._failed.pop(entry.case, None)
         self._waiting.appendleft(entry)
 

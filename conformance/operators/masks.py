@@ -32,7 +32,8 @@ COUNTER = re.compile(
     r"|^deployment\.kubernetes\.io/revision$|^pod-template-generation$|^deprecated\.daemonset\.template\.generation$",
     re.IGNORECASE,
 )
-_GAP, _LINES = "(.+)", r"([\s\S]+)"
+_GAP = "(.+)"
+_LINES = r"([\s\S]+)"
 _PIECE = re.compile(r"[\w+/]+=*(?![\w+/=])|[\w+/]+|.", re.DOTALL)
 
 
@@ -77,7 +78,8 @@ class Difference(NamedTuple):
         """Whether it cannot matter: the message or time of a condition, a counter of retries, a status that is more recent."""
         if not self.path:
             return False
-        key, is_status = self.path[-1], self.path[0] == "status"
+        key = self.path[-1]
+        is_status = self.path[0] == "status"
         if is_status and "conditions" in self.path and (key == "message" or key.endswith("Time")):
             return True
         is_count = all(each is None or str(each).isdecimal() for each in (self.expected, self.got))
@@ -103,7 +105,8 @@ class Shape(NamedTuple):
         counts = frozenset({mode(map(len, samples[:VOTERS])), *map(len, timed)})
         present = [each for each in (*samples, *timed) if each and len(each) in counts]
         shape = cls(counts, max(present, key=len, default=()), {}, _fixed_keys(present))
-        masks, is_even = {}, len(counts - {0}) == 1
+        masks = {}
+        is_even = len(counts - {0}) == 1
         for path in {path for sample in present for fields in sample for path in fields if not shape._has_random_key(path)}:
             values = [[fields.get(path) for fields in sample] for sample in present]
             if len({frozenset(Counter(each).items() if is_even else each) for each in values}) > 1:
@@ -193,14 +196,16 @@ class Expected(NamedTuple):
             found += shape.differences(name, _named(state, name))
         wrong = {each.object for each in found if not each.is_harmless}
         for copy in self.copies:
-            (name, path), (other, _) = copy.source, copy.target
+            (name, path) = copy.source
+            (other, _) = copy.target
             if not wrong & {name, other} and not self._agrees(copy, state):
                 found.append(Difference(*copy.target, "", "", f"{shown(path)} of {name}"))
                 wrong.add(other)
         return sorted(found, key=lambda each: each[:2])
 
     def _agrees(self, copy: Copy, state: State) -> bool:
-        (name, path), (other, other_path) = copy.source, copy.target
+        (name, path) = copy.source
+        (other, other_path) = copy.target
         parts = [self.shapes[name].masks[path].random_parts(fields.get(path)) for fields in state.get(name, ())]
         texts = [_digested(each[copy.part], copy.digest) for each in parts if each and len(each[copy.part]) >= RANDOM_MIN]
         targets = [str(fields.get(other_path)) for fields in state.get(other, ())]

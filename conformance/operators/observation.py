@@ -13,7 +13,8 @@ from kubeproof.conformance.operators.states import OF_SETUP, ORDER, Normaliser, 
 from kubeproof.conformance.systems.kubernetes.objects.fields import is_deleted
 from kubeproof.impl.apiserver.strategy import Object
 
-CREATED, DELETED = "created", "deleted"
+CREATED = "created"
+DELETED = "deleted"
 AUTHORS = OPERATOR, USER
 PLACED = frozenset({"VolumeAttachment"})
 """How many objects of these kinds the built-in controllers create depends on the nodes to which pods are bound."""
@@ -72,7 +73,9 @@ class Observation(NamedTuple):
     @classmethod
     def of(cls, record: Record, random_names: RandomNames, literal: str, known: Mapping[int, State] | None = None) -> Observation:
         """Normalise a record. `known` has the states that were normalised while it ran, by their steps."""
-        observer, states, followed = Observer(random_names, literal), [], 0
+        observer = Observer(random_names, literal)
+        states = []
+        followed = 0
         for step, state in enumerate((*record.states, None)):
             while followed < len(record.writes) and (record.writes[followed].step <= step or step == len(record.states)):
                 observer.follow(record.writes[followed])
@@ -90,7 +93,8 @@ class Observation(NamedTuple):
 
         The names that built-in controllers choose depend on which templates they have observed, so only their kinds count.
         """
-        by_name, found = authored | (self.authored - self.by_components), Counter[tuple[str, str]]()
+        by_name = authored | (self.authored - self.by_components)
+        found = Counter[tuple[str, str]]()
         for (what, name), count in self.counts.items():
             if name in by_name:
                 found[what, name] += count
@@ -117,11 +121,14 @@ def _counts(
     removed = {write.old["metadata"]["uid"] for write in writes if write.old and not write.new}
     deleted: set[str] = set()
     excused: set[str] = set()
-    undone, leader = set(), 0
+    undone = set()
+    leader = 0
     contested_step = None
     for write in writes:
-        value, leader = subject_of(write), max(leader, write.replica)
-        metadata, name = value["metadata"], normaliser.name(value)
+        value = subject_of(write)
+        leader = max(leader, write.replica)
+        metadata = value["metadata"]
+        name = normaliser.name(value)
         if 0 < write.replica < leader and write.step in frozen_steps:
             contested_step = write.step
         if write.step == contested_step and value["kind"] not in WITH_DATA:
@@ -143,7 +150,8 @@ def _rewrites(writes: Sequence[RecordedWrite], normaliser: Normaliser) -> Iterat
         if write.actor == OPERATOR and write.old and write.new and not (write.point and write.point.resource.endswith("/status")):
             if all(write.old.get(key) == each for key, each in write.new.items() if key not in ("status", "metadata")):
                 continue
-            before, after = normaliser.fields(write.old), normaliser.fields(write.new)
+            before = normaliser.fields(write.old)
+            after = normaliser.fields(write.new)
             for path, old in before.items():
                 new = after.get(path)
                 is_content = path[0] not in ("status", "metadata") and path[-1] != ORDER

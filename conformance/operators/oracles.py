@@ -20,7 +20,8 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
 NAMED = 2
 """An effect names this many objects or fields, and counts the others."""
 VALUE_LENGTH_MAX = 40
-RENEWED, NOT_RENEWED = "a new value", "the value of the previous step"
+RENEWED = "a new value"
+NOT_RENEWED = "the value of the previous step"
 
 
 class Finding(NamedTuple):
@@ -88,7 +89,8 @@ class Oracles(NamedTuple):
 
         `previous` is the state before the step, if it has converged. `authored` has the objects that the operator has written.
         """
-        wrong, notes = [], []
+        wrong = []
+        notes = []
         subtle = []
         for each in self.reference.expected[step].differences(state):
             if each.path == ROLLOUT and not _is_rollout_missed(each, faults):
@@ -148,7 +150,8 @@ class Oracles(NamedTuple):
         return difference.object not in self.reference.authored or not is_new or second.verb == "delete"
 
     def _of_counts(self, run: Observation, explained: set[str]) -> Iterator[Finding]:
-        usual, counts = self.reference.counts, run.counted(self.reference.authored)
+        usual = self.reference.counts
+        counts = run.counted(self.reference.authored)
         for what, property_ in ((CREATED, properties.NO_EXTRA_CREATION), (DELETED, properties.NO_EXTRA_DELETION)):
             extra = sorted(name for (verb, name), count in counts.items() if verb == what and count > usual.get((what, name), 0))
             causes = [name for name in extra if name in run.authored] or extra
@@ -170,7 +173,8 @@ def _is_subtle(difference: Difference, state: State) -> bool:
 
 def _is_rollout_missed(difference: Difference, faults: Sequence[Fault]) -> bool:
     """Whether the last rollout is too early. An operator that observes two steps as one may find that they need none."""
-    expected, got = difference.expected, difference.got or 0
+    expected = difference.expected
+    got = difference.got or 0
     if not (isinstance(expected, int) and isinstance(got, int)):
         return False
     for fault in faults:

@@ -79,7 +79,8 @@ class Reference(NamedTuple):
 
     def written_last(self, record: Record) -> set[str]:
         """The names of the objects that were written in the last step of a run."""
-        observer, found = Observer(self.random_names, self.literal), set()
+        observer = Observer(self.random_names, self.literal)
+        found = set()
         for write in record.writes:
             observer.follow(write)
             if write.step == record.ending.step:
@@ -102,7 +103,8 @@ class Reference(NamedTuple):
 
 
 def _names(record: Record, literal: str) -> set[tuple[str, str]]:
-    observer, found = Observer(RandomNames(), literal), set()
+    observer = Observer(RandomNames(), literal)
+    found = set()
     for write in record.writes:
         observer.follow(write)
         found.add((subject_of(write)["kind"], observer.normaliser.short_name(subject_of(write))))

@@ -215,7 +215,8 @@ def _denied(campaign: Campaign) -> list[dict[str, object]]:
     for entry in campaign.ledger.entries.values():
         own = entry.failure.record.denied if entry.failure else entry.passed.denied if entry.passed else ()
         for each in sorted(own if entry.case.faults else campaign.reference.denied):
-            request, fault = request_of(each), str(entry.case) if entry.case.faults else None
+            request = request_of(each)
+            fault = str(entry.case) if entry.case.faults else None
             message = request + (f" in {each.namespace}" if each.namespace else "")
             message += f", only after a fault, such as `{fault}`" if fault else ""
             found.setdefault((request, each.namespace), {**each._asdict(), "fault": fault, "message": message})

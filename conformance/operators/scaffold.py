@@ -26,7 +26,9 @@ from kubeproof.impl.apiserver.strategy import Object
 
 RBAC = frozenset({"ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"})
 EXISTING_NAMESPACES = frozenset({"default", "kube-system", "kube-public", "kube-node-lease"})
-PLAN, SETUP, DEFAULT = "plan.yaml", "plan-setup.yaml", "config/default"
+PLAN = "plan.yaml"
+SETUP = "plan-setup.yaml"
+DEFAULT = "config/default"
 COMMAND = ("bin/manager", "--metrics-bind-address=0", "--health-probe-bind-address=0")
 OF_LISTENERS = re.compile(r"--(metrics-[\w-]+|health-probe-bind-address)(=.*)?")
 CONFIGURATION = """\

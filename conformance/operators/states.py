@@ -24,7 +24,9 @@ Fields = dict[Path, Value]
 State = dict[str, list[Fields]]
 """The objects by name. Those with generated names share one, such as `pod web-*`."""
 
-TIME, CURRENT, EARLIER = "<time>", "<current generation>", "<earlier generation>"
+TIME = "<time>"
+CURRENT = "<current generation>"
+EARLIER = "<earlier generation>"
 HASH = "*"
 """Stands for the hash of a pod template, which differs between runs if the template has a timestamp."""
 ROLLOUT = ("the step of the last rollout",)
@@ -123,7 +125,8 @@ class Normaliser:
     """
 
     def __init__(self, random_names: RandomNames, literal: str = "") -> None:
-        self._random_names, self._literal = random_names, literal
+        self._random_names = random_names
+        self._literal = literal
         self._aliases: dict[str, str] = {}
         self._texts: dict[str, tuple[str, ...]] = {}
         """The texts that were normalised, each cut at the identifiers in it."""
@@ -147,8 +150,10 @@ class Normaliser:
 
     def short_name(self, value: Object) -> str:
         """The name in the metadata, with `*` for its random part."""
-        kind, metadata = value["kind"], value["metadata"]
-        name, prefix = metadata.get("name") or "", metadata.get("generateName") or ""
+        kind = value["kind"]
+        metadata = value["metadata"]
+        name = metadata.get("name") or ""
+        prefix = metadata.get("generateName") or ""
         if (kind, name) not in self._names or not name:
             # The server shortens the prefix to 58 characters, and adds five (k8s.io/apiserver, pkg/storage/names).
             is_generated = prefix and (not name or name[:-5] == prefix[:58])
@@ -169,7 +174,8 @@ class Normaliser:
         revisions = sorted(filter(None, (_revision(now) for _, now in pairs if now)))
         alive |= {*{each.owner: each.hash for each in revisions}.values()}
         if alive != self._alive:
-            self._alive, self._fields = alive, {}
+            self._alive = alive
+            self._fields = {}
         found: State = {}
         for initial, now in pairs:
             if now and not initial and not is_derived(now):
@@ -191,7 +197,8 @@ class Normaliser:
             value = {**value, "data": decoded}
         if (value["apiVersion"], value["kind"]) == ("v1", "Node"):  # its status follows from the placement of pods
             value = {**value, "status": None}
-        generation, placement = value["metadata"].get("generation"), PLACEMENT if value["kind"] == "Pod" else ()
+        generation = value["metadata"].get("generation")
+        placement = PLACEMENT if value["kind"] == "Pod" else ()
 
         def normalised(part: Any, path: Path) -> Any:
             key = path[-1] if path else ""
@@ -219,7 +226,8 @@ class Normaliser:
     def _changes(self, initial: Object, now: Object | None, alive: set[str]) -> Fields:
         if now is None:
             return {("exists",): False}
-        before, after = self.fields(initial, {*alive, *dict(_identifiers(initial))}), self.fields(now, alive)
+        before = self.fields(initial, {*alive, *dict(_identifiers(initial))})
+        after = self.fields(now, alive)
         return self._with_rollout(now, {path: after.get(path, "<removed>") for path, _ in before.items() ^ after.items()})
 
     def _with_rollout(self, value: Object, fields: Fields) -> Fields:
@@ -230,7 +238,8 @@ class Normaliser:
         if text not in self._aliases:
             self._texts = {each: pieces for each, pieces in self._texts.items() if text not in each}
         if self._aliases.get(text) != alias:
-            self._aliases[text], self._fields = alias, {}
+            self._aliases[text] = alias
+            self._fields = {}
 
     def _text(self, text: str, alive: set[str] | None = None) -> str:
         if len(text) < 5:
@@ -257,7 +266,8 @@ class Normaliser:
 def is_derived(value: Object) -> bool:
     """Whether a built-in controller keeps this object as a history, a copy or an index of others."""
     metadata = value["metadata"]
-    labels, owners = metadata.get("labels") or {}, {each["kind"] for each in metadata.get("ownerReferences") or ()}
+    labels = metadata.get("labels") or {}
+    owners = {each["kind"] for each in metadata.get("ownerReferences") or ()}
     match value["kind"]:
         case "ControllerRevision":
             return bool(owners & TEMPLATE_OWNERS["ControllerRevision"])
@@ -306,7 +316,8 @@ def _identifiers(value: Object) -> Iterator[tuple[str, str]]:
     if uid := value["metadata"].get("uid"):
         yield uid, "uid"
     if value["apiVersion"] == "v1":
-        spec, status = value.get("spec") or {}, value.get("status") or {}
+        spec = value.get("spec") or {}
+        status = value.get("status") or {}
         addresses = [*(spec.get("clusterIPs") or ()), *(each["ip"] for each in status.get("podIPs") or ())]
         yield from ((each, "address") for each in addresses if each != "None")
 

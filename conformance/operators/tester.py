@@ -71,7 +71,9 @@ class Tester:
     """Runs tasks. Each worker has a copy, which makes its own cluster when it gets its first task."""
 
     def __init__(self, operator: Operator, invariants: Sequence[Invariant], accepted: frozenset[str], *, has_pairs: bool) -> None:
-        self.operator, self.invariants, self.accepted = operator, invariants, accepted
+        self.operator = operator
+        self.invariants = invariants
+        self.accepted = accepted
         self._has_pairs = has_pairs
         self._harness: Harness | None = None
         self._prepared: Prepared | None = None
@@ -108,7 +110,8 @@ class Tester:
             _become_worker()
             # A task's temporary folder may be evidence that is sent to the user, and then deleted. The harness's files are
             # private, and must outlast the task.
-            of_task, tempfile.tempdir = tempfile.tempdir, None
+            of_task = tempfile.tempdir
+            tempfile.tempdir = None
             try:
                 self._harness = Harness(self.operator, self._prepared)
             finally:
@@ -166,7 +169,8 @@ class _Judge(InvariantJudge):
     def __init__(self, tester: Tester, task: Task, setup: Mapping[Key, Object]) -> None:
         super().__init__(tester.invariants, setup)
         self.oracles = Oracles(tester.operator.steps, task.reference)
-        self._tester, self._task = tester, task
+        self._tester = tester
+        self._task = task
         self._observer = Observer(task.reference.random_names, task.reference.literal)
         self._judged: dict[int, tuple[State, states.State]] = {}
 

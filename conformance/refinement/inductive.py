@@ -61,7 +61,8 @@ class Carrier:
 
     def first(self) -> Structure:
         """The state in which the search begins. All invariants hold in it, or Disproved is raised."""
-        world, first = self._reading.world, [known for known, _ in self._reading.first]
+        world = self._reading.world
+        first = [known for known, _ in self._reading.first]
         relations = {
             each: set(world.rigid.get(each, ())) if each.rigid else {at for known in first for at in known.true.get(each, ())}
             for each in self._specification.symbols

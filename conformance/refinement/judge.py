@@ -69,7 +69,8 @@ class Known:
         )
 
     def _keeps(self, after: Known, relation: Relation) -> bool:
-        true, true_after = self.true.get(relation, NONE), after.true.get(relation, NONE)
+        true = self.true.get(relation, NONE)
+        true_after = after.true.get(relation, NONE)
         if not true_after <= true or not after.closed.get(relation, NONE) <= self.closed.get(relation, NONE):
             return False
         return not any(after.is_false(relation, at) for at in true - true_after)
@@ -146,7 +147,9 @@ class NotAllowed(Exception):
 
     def __init__(self, action: str | None, guard: str | None, symbol: Symbol | None, why: str) -> None:
         super().__init__(why)
-        self.action, self.guard, self.symbol = action, guard, symbol
+        self.action = action
+        self.guard = guard
+        self.symbol = symbol
 
     @property
     def reason(self) -> str:

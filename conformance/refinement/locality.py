@@ -75,7 +75,8 @@ class Locality:
 
     def _changes(self, action: Action, symbol: Symbol, update: Update) -> Iterator[str]:
         assert isinstance(symbol, Relation | Function)
-        (parameters, body), owner = update, action.parameters[0]
+        (parameters, body) = update
+        owner = action.parameters[0]
         before = symbol(*parameters)
         has_owner = bool(parameters) and parameters[0].sort is owner.sort
         keeps_others = has_owner and _proved((parameters[0] == owner) | _same(before, body))

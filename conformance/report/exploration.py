@@ -73,7 +73,8 @@ def _bounds(bounds: Mapping[str, Mapping[str, Any]]) -> list[str]:
 
 
 def _refinement(spec: str, found: Mapping[str, object]) -> str:
-    actions, refused = cast(Mapping[str, int], found["actions"]), cast(Mapping[str, int], found["refused_by"])
+    actions = cast(Mapping[str, int], found["actions"])
+    refused = cast(Mapping[str, int], found["refused_by"])
     line = f"{spec}: {found['local_steps']:,} local steps checked, {found['refused']:,} rejected"
     if refused:
         return f"{line}: {', '.join(f'{reason} {count:,}' for reason, count in refused.items())}"

@@ -17,7 +17,8 @@ def hazards_of(result: Result) -> list[Hazard]:
 
 def summary_of(result: Result) -> str:
     """Return how many hazards are reachable, and which. It is empty if the result looks for none."""
-    names, listed = [each["id"] for each in hazards_of(result)], len(_listed(result))
+    names = [each["id"] for each in hazards_of(result)]
+    listed = len(_listed(result))
     counted = f"{len(names)} of {listed} hazard{'' if listed == 1 else 's'} reachable"
     return "" if not listed else f"{counted}: {', '.join(names)}" if names else counted
 

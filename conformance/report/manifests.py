@@ -17,7 +17,8 @@ REPORTS_MAX = 2
 """Without --verbose, this many incidents of an event are told step by step, each of another property."""
 SUMMARIES_MAX = 10
 """This many others get a short entry, and the rest is counted."""
-STEPS_MAX, FIRST_STEPS = 16, 5
+STEPS_MAX = 16
+FIRST_STEPS = 5
 REMARKS_MAX = 8
 
 Item = Mapping[str, Any]

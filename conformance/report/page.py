@@ -213,7 +213,8 @@ def bars(core: Sequence[Mapping[str, Any]], violation: object = None) -> tuple[l
     processes = [*dict.fromkeys(each["process"] for each in core)]
     found = []
     for each in core:
-        left, right = place[each["call"]], place[each["end"]]
+        left = place[each["call"]]
+        right = place[each["end"]]
         is_wrong = violation is not None and each["line"] == violation
         found.append(Bar(processes.index(each["process"]), left, right - left, each["operation"], each["line"], is_wrong))
     return processes, found, len(times)

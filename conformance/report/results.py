@@ -49,7 +49,8 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
         lines.append("          " + ": ".join(printable(text) for text in (result.property, result.message) if text))
     lines += _rejected_by(result.details)
     evidence = in_time_order(cast(Sequence[Mapping[str, object]], result.details.get("evidence") or ()), result)
-    at, event = result.details.get("line"), result.details.get("event")
+    at = result.details.get("line")
+    event = result.details.get("event")
     for item in evidence:
         if at is None or item["line"] != at or result.details.get("rules") == "raft":  # there each line has a sentence
             lines.append(f"          {_place(item, result)}{printable(str(item['what']))}")

@@ -116,7 +116,8 @@ class _Drawing:
             self.bands.append(self._phases[lane])
 
     def _add_takeover(self, takeover: Fields) -> None:
-        old, new = takeover["old"], takeover["new"]
+        old = takeover["old"]
+        new = takeover["new"]
         self._begin_phase(old, "paused" if takeover["cause"] == "pause" else "down")
         self._add(old, "note", CAUSES[takeover["cause"]])
         self._phases.setdefault(new, Band(new, "standby", 0))

@@ -35,7 +35,8 @@ _TIMES = [re.compile(rb'"%s\\*":\s*\\*"(\d{4}-[^"\\]+)' % name) for name in (b"s
 
 def incident_lines(result: Result) -> list[str]:
     """The result, and below it what has happened."""
-    incident, lines = _incident(result), check_lines(result)
+    incident = _incident(result)
+    lines = check_lines(result)
     times = [datetime.fromtimestamp(each["time"], UTC) for each in incident.get("sentences", ())]
     form = "%H:%M:%S" if len({each.date() for each in times}) == 1 else "%m-%d %H:%M:%S"
     told = [f"{time:{form}} {printable(each['what'])}" for time, each in zip(times, incident.get("sentences", ()), strict=True)]
@@ -84,7 +85,8 @@ def _marks(violations: Sequence[Any], marked: set[tuple[str, int]]) -> Iterator[
     for path, by_line in wanted.items():
         for line, text in sorted(_read(path, set(by_line))):
             if (time := _time_in(text)) is not None:
-                name, message = by_line[line]["property"], by_line[line]["message"].removeprefix(f"line {line}: ")
+                name = by_line[line]["property"]
+                message = by_line[line]["message"].removeprefix(f"line {line}: ")
                 yield name, {"time": time, "what": f"{name}: {message}", "file": path, "line": line, "kind": "wrong"}
 
 
@@ -109,7 +111,8 @@ def _read(path: str, wanted: set[int]) -> Iterator[tuple[int, bytes]]:
 
 def _lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[int, bytes]]:
     """An indented object comes with the lines up to its end."""
-    first, last = 1, max(wanted)
+    first = 1
+    last = max(wanted)
     for block in blocks:
         lines = block.removesuffix(b"\n").split(b"\n")
         for number in wanted.intersection(range(first, first + len(lines))):

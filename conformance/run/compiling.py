@@ -36,7 +36,8 @@ class Compiler:
     def __init__(self, sources: Path, *others: Path, module: str = "", work: str = "") -> None:
         self.sources = sources
         self._others = others
-        self._module, self._work = module, work
+        self._module = module
+        self._work = work
         self._is_announced = False
         self._is_listening = False
 

@@ -16,8 +16,10 @@ class Different(Exception):
     """The first event that differs from the Run: its line, the field, and the expected and the seen value."""
 
     def __init__(self, line: int, field: str, expected: object, seen: object) -> None:
-        self.line, self.field = line, field
-        self.expected, self.seen = _shown(expected), _shown(seen)
+        self.line = line
+        self.field = field
+        self.expected = _shown(expected)
+        self.seen = _shown(seen)
         self.problem = f"{field}: expected {self.expected}, got {self.seen}"
         super().__init__(f"line {line}: {self.problem}")
 

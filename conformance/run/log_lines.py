@@ -151,7 +151,8 @@ def _joined_pieces(read: Callable[[bytes], _Piece | None], blocks: Iterator[byte
             if piece.ends or len(text) > MAX_LINE_BYTES:
                 lines[at] = text
             else:
-                lines[at], begun[piece.stream] = b"", text
+                lines[at] = b""
+                begun[piece.stream] = text
         yield b"\n".join(lines)
     if begun:
         yield b" ".join(begun.values())

@@ -119,7 +119,8 @@ class _Source:
     def read(self, size: int) -> bytes:
         if not self._ahead:
             return self._take(size)
-        taken, self._ahead = self._ahead[:size], self._ahead[size:]
+        taken = self._ahead[:size]
+        self._ahead = self._ahead[size:]
         return taken
 
     def _take(self, size: int) -> bytes:
@@ -155,7 +156,8 @@ def _in_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
 
 def depth_of(value: object) -> int:
     """The number of objects and arrays that are inside each other in a decoded value."""
-    deepest, level = 0, [value]
+    deepest = 0
+    level = [value]
     while containers := [each for each in level if isinstance(each, dict | list)]:
         deepest += 1
         level = [inner for outer in containers for inner in (outer.values() if isinstance(outer, dict) else outer)]

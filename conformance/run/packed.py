@@ -77,7 +77,8 @@ def _bzip2(file: BinaryIO, size: int) -> Iterator[bytes]:
 def _zstd(file: BinaryIO, size: int) -> Iterator[bytes]:
     """Decompress frame by frame: the reader of zstandard accepts a truncated frame as complete."""
     decompressor, zstd_error = _zstd_library()
-    frame, block = None, bytearray()
+    frame = None
+    block = bytearray()
     while packed := file.read(size):
         for at in range(0, len(packed), _ZSTD_BYTES):
             piece = packed[at : at + _ZSTD_BYTES]

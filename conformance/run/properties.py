@@ -66,7 +66,8 @@ def substantiated(result: Result) -> Result:
 
 def requiring(result: Result, names: Iterable[str]) -> Result:
     """Return the result, but `unknown` if it says `holds` although one of these properties was not checked, or does not exist."""
-    done, lacking = checked(result), unchecked(result)
+    done = checked(result)
+    lacking = unchecked(result)
     missing = {
         name: lacking[name] if name in lacking else f"no such property here: {unknown_value(name, names_of(result))}"
         for name in names

@@ -50,7 +50,8 @@ def simulated(
         with replacing(out) as file:
             run_into(Limits(), file)
     details = {**judged_as(()), **outcome.details, "run": out, **given, **(outcome.evidence(out) if outcome.evidence else {})}
-    seconds, subject = time.perf_counter() - begun, f"{system} seed {given['seed']}"
+    seconds = time.perf_counter() - begun
+    subject = f"{system} seed {given['seed']}"
     return substantiated(Result(subject, "simulation", outcome.verdict, outcome.property, outcome.message, seconds, details))
 
 

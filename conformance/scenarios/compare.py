@@ -47,7 +47,8 @@ def compare(
     model = replace(model_of(setup), symmetry=None, always=(), sometimes=(), recoverable=())
     exploration = Exploration(model, limits, threads=threads, progress=progress)
     agreement = Agreement(started(setup), program(node, setup, every_option(setup), own))
-    verdict, message = Verdict.HOLDS, ""
+    verdict = Verdict.HOLDS
+    message = ""
     try:
         with agreement.child:
             exploration.run()
@@ -76,7 +77,9 @@ def compare_observable(
     refuse(setup, raft_nodes.NOT_HERE, "only messages between members can be observed")
     theirs = raft_nodes.node_for(node, setup, (), own)
     pairs = Pairs(raft_nodes.node_for(REFERENCE, setup, setup.bugs, {}), theirs)
-    verdict, message, states = Verdict.HOLDS, "", 0
+    verdict = Verdict.HOLDS
+    message = ""
+    states = 0
     with theirs if isinstance(theirs, Child) else nullcontext():
         found = [each for each in map(pairs.initial_difference, setup.ids) if each is not None]
         if not found:
@@ -87,10 +90,12 @@ def compare_observable(
                 exploration.run()
             except LimitReached as limit:
                 verdict, message = Verdict.UNKNOWN, f"{limit} after {len(pairs.compared):,} local transitions"
-            found, states = pairs.differences(), exploration.statistics.distinct
+            found = pairs.differences()
+            states = exploration.statistics.distinct
     asked = len(pairs.compared)
     if found:
-        verdict, message = Verdict.VIOLATED, f"{_differ(found, asked)}; nothing behind them was compared"
+        verdict = Verdict.VIOLATED
+        message = f"{_differ(found, asked)}; nothing behind them was compared"
     elif verdict is Verdict.HOLDS:
         if states == 1:
             raise InvalidInput(name, None, NOTHING_HAPPENS)
@@ -112,7 +117,9 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
     bounded, own = _loaded(name, settings)
     setup = unbounded(bounded)
     walks = RandomWalks(setup, program(node, setup, {**every_option(setup), "keeps_states": False}, own))
-    verdict, message, found = Verdict.UNKNOWN, f"equal on {steps:,} random steps, which proves nothing", None
+    verdict = Verdict.UNKNOWN
+    message = f"equal on {steps:,} random steps, which proves nothing"
+    found = None
     try:
         found = walks.run(steps, seed, limits)
     except LimitReached as limit:

@@ -36,7 +36,8 @@ def bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> Boun
 
 def dropped_steps(exploration: Search) -> dict[str, int]:
     """The steps that each bound and budget has dropped, or has replaced by others."""
-    dropped, (_, labels) = dict(exploration.statistics.dropped), exploration.coverage()
+    dropped = dict(exploration.statistics.dropped)
+    (_, labels) = exploration.coverage()
     return dropped | {bound: dropped.get(bound, 0) + labels[bound] for bound in exploration.model.bounds}
 
 
@@ -77,7 +78,8 @@ def too_narrow(scenario: Scenario, exploration: Search, *, is_violated: bool) ->
     Results hold within the bounds that a model has chosen. These are not chosen: a default, and one that rules out a step in
     every state. If liveness `is_violated` because nothing happens, and no bound is the cause, that is a result.
     """
-    model, found = exploration.model, exploration.statistics
+    model = exploration.model
+    found = exploration.statistics
     dropped = bounds(scenario, model, dropped_steps(exploration))
     if found.distinct == 1 and (found.outside or not is_violated) and _stands_still(model):
         names = ", ".join(f"{name}={each['value']}" for name, each in dropped.items())

@@ -99,7 +99,8 @@ class NotShown(Exception):
     def __init__(self, broken: Broken, limit: LimitReached) -> None:
         sentence = f"{broken.property.sentence} Violated after {steps_text(broken.depth)}, without a counterexample: {limit}."
         super().__init__(sentence)
-        self.broken, self.limit = broken, limit
+        self.broken = broken
+        self.limit = limit
 
 
 def explore(name: str, settings: Iterable[str], limits: Limits, how: How = How()) -> Result:
@@ -160,7 +161,8 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
             refined = [map_for(spec, model) for spec in specs if spec not in mappings and spec in found.properties]
             _check_goals(found, name, scenario, refined, exploration, limits)
         if found.verdict is Verdict.HOLDS and not found.properties:
-            found.verdict, found.message = Verdict.UNKNOWN, NOTHING_TO_CHECK
+            found.verdict = Verdict.UNKNOWN
+            found.message = NOTHING_TO_CHECK
     except NotShown as violated:
         found.violate(violated.broken.property.id, str(violated))
         found.details["steps"] = violated.broken.depth
@@ -266,7 +268,8 @@ def _explore(exploration: Search, limits: Limits) -> Violation | None:
 
 def _observed(name: str, scenario: Scenario, exploration: Search, limits: Limits) -> dict[str, object]:
     """For each observable situation a shortest path with its Run, or None if it was not seen."""
-    model, found = exploration.model, []
+    model = exploration.model
+    found = []
     for each in model.observable:
         if (each.components or 0) > len(model.component_names):
             continue
@@ -295,10 +298,12 @@ def _conclude(found: Findings, scenario: Scenario, exploration: Search, lacking:
     if exploration.model.validate is not None:
         exploration.model.validate(exploration.taken_steps())
     if lacking:
-        found.verdict, found.message = Verdict.UNKNOWN, lacking
+        found.verdict = Verdict.UNKNOWN
+        found.message = lacking
         return
     found.properties, found.not_judged = coverage.checked(scenario, exploration)
-    pinned, distinct = scenario.pinned(), exploration.statistics.distinct
+    pinned = scenario.pinned()
+    distinct = exploration.statistics.distinct
     missed = [id_ for id_, verdict in found.properties.items() if verdict is Verdict.VIOLATED]
     if pinned not in (None, distinct):
         found.violate(NOT_AS_PINNED, f"expected {pinned} states at this size, got {distinct}")
@@ -357,13 +362,15 @@ def _compare(found: Findings, name: str, scenario: Scenario, search: Search, fil
     if compared.problem:
         found.details |= evidence(name, scenario, model, Violation(NOT_REFINED, "", compared.way, [], False))
         del found.details["replay"]  # a replay has no mapping, so it would not find this
-        found.verdict, found.broken = Verdict.VIOLATED, NOT_REFINED
+        found.verdict = Verdict.VIOLATED
+        found.broken = NOT_REFINED
         found.message = f"The model departs from {spec} after {steps_text(len(compared.way))}: {compared.problem}."
         found.properties[file] = Verdict.VIOLATED
     elif any(compared.actions.values()):
         found.properties[file] = Verdict.HOLDS
     elif found.verdict is Verdict.HOLDS:
-        found.verdict, found.message = Verdict.UNKNOWN, f"{file} maps all states to the same one, so {spec} binds no step"
+        found.verdict = Verdict.UNKNOWN
+        found.message = f"{file} maps all states to the same one, so {spec} binds no step"
 
 
 def _check_goals(
@@ -390,7 +397,8 @@ def _check_goals(
             if unchecked:
                 found.not_judged[id_] = unchecked
                 if is_open and found.verdict is Verdict.HOLDS:
-                    found.verdict, found.message = Verdict.UNKNOWN, f"{id_} was not checked, as {unchecked}: {TO_GO_ON}"
+                    found.verdict = Verdict.UNKNOWN
+                    found.message = f"{id_} was not checked, as {unchecked}: {TO_GO_ON}"
             elif hazard is not None:
                 found.not_judged[id_] = f"Kubernetes as released does not guarantee it: see the hazard {hazard}"
                 entry = {"id": id_, "sentence": f"No explored run misses this goal: {theorem.sentence}", "steps": None}

@@ -22,7 +22,9 @@ class Findings:
 
     def violate(self, id_: str, message: str) -> None:
         """Make the violation of a property the verdict."""
-        self.verdict, self.broken, self.message = Verdict.VIOLATED, id_, message
+        self.verdict = Verdict.VIOLATED
+        self.broken = id_
+        self.message = message
         self.properties[id_] = Verdict.VIOLATED
 
     def result(self, name: str, ids: Iterable[str], seconds: float) -> Result:

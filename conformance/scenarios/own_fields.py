@@ -94,7 +94,8 @@ def _symmetry(model: Model) -> Iterator[str]:
         return
     if not isinstance(model.symmetry, Symmetry):
         yield _wrong("symmetry", "a Symmetry or None", model.symmetry)
-    groups, last = model.symmetry.groups, len(model.component_names) - 1
+    groups = model.symmetry.groups
+    last = len(model.component_names) - 1
     if not all(isinstance(block, tuple | list) and len(block) == len(group[0]) for group in groups for block in group):
         yield _wrong("symmetry", "components, or groups of blocks of the same length", model.symmetry.components)
     named = [component for group in groups for block in group for component in block]

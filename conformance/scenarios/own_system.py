@@ -50,7 +50,8 @@ class Checked:
     def initial(self) -> Sequence[Local]:
         """Return the first state of each component."""
         with self._at("initial"):
-            states, again = tuple(self.system.initial()), tuple(self.system.initial())
+            states = tuple(self.system.initial())
+            again = tuple(self.system.initial())
         if len(states) != len(self.names):
             raise self._wrong("initial", f"expected a state for each of the {len(self.names)} component_names, got {len(states)}")
         for name, state in zip(self.names, states, strict=True):
@@ -62,7 +63,8 @@ class Checked:
         """Return the events that the component offers."""
         where = f"{self.names[component]}, events"
         with self._at(where):
-            events, again = tuple(self.system.events(component, state)), tuple(self.system.events(component, state))
+            events = tuple(self.system.events(component, state))
+            again = tuple(self.system.events(component, state))
         for event in events:
             if not isinstance(event, Event):
                 raise self._wrong(where, f"expected an Event, got {shortened(repr(event))}")
@@ -83,7 +85,8 @@ class Checked:
     def _step(self, where: str, state: Local, take: Callable[[], Step | None]) -> Step | None:
         before = hash(state)
         with self._at(where):
-            step, again = take(), take()
+            step = take()
+            again = take()
         if hash(state) != before:
             raise self._wrong(where, "expected a new state, the given one was changed")
         if step is None and again is None:

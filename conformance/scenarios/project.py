@@ -75,7 +75,8 @@ class Subject(NamedTuple):
 
 def read_project(folder: Path) -> Project | None:
     """The configuration in a folder; None if there is none. Raises InvalidInput."""
-    own, tools = _read_toml(folder / OWN_FILE), _table(_read_toml(folder / FILE))
+    own = _read_toml(folder / OWN_FILE)
+    tools = _table(_read_toml(folder / FILE))
     if own is not None and tools is not None:
         raise InvalidInput(str(folder / OWN_FILE), None, f"expected either this file or {TABLE} in {FILE}, got both")
     table = tools if own is None else _table(own) or own

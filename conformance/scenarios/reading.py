@@ -84,7 +84,8 @@ def _check(name: str, node: yaml.Node, path: str, lines: dict[str, int]) -> None
     """Record the lines of this field and of all fields inside it, and reject values that YAML would silently change."""
     if isinstance(node, yaml.MappingNode):
         for key, value in node.value:
-            field, line = _inside(path, str(key.value)), key.start_mark.line + 1
+            field = _inside(path, str(key.value))
+            line = key.start_mark.line + 1
             if field in lines:
                 raise InvalidInput(name, line, f"{field}: expected this key once, it is on line {lines[field]} already")
             lines[field] = line

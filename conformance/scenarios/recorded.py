@@ -23,7 +23,8 @@ from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
 from kubeproof.conformance.scenarios.reading import located
 from kubeproof.conformance.scenarios.scenario import Scenario, checked
 
-WAY, SENTENCE = "way", "sentence"
+WAY = "way"
+SENTENCE = "sentence"
 STEPS_MAX = 1000
 NUMBER_MAX = 1 << 16
 

@@ -45,7 +45,8 @@ class Refinement:
 
     def described(self, model: Model) -> list[str]:
         """A description of the first rejected step."""
-        (component, before, cause, step), why = self.refused[0].step, self.refused[0].why
+        (component, before, cause, step) = self.refused[0].step
+        why = self.refused[0].why
         what = cause.name if isinstance(cause, Event) else f"receives {model.describe(cause.body)}"
         sends = [f"sends {model.describe(message.body)}" for message in step.sends]
         name = model.component_names[component]

@@ -40,7 +40,9 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     """
     begun = time.perf_counter()
     details: dict[str, object] = {"events": 0, "line": None, "steps": None, "evidence": []}
-    verdict, broken, message = Verdict.HOLDS, None, ""
+    verdict = Verdict.HOLDS
+    broken = None
+    message = ""
     try:
         run = RunReader[Event](path, Event, read_blocks(path, limits))
         if run.header.system == incidents.SYSTEM:

@@ -28,8 +28,11 @@ def reworded(recorded: Event, made: Event) -> Event:
 
     What remains to be compared is the action, its actor, the components that take part, and the receivers of messages.
     """
-    state, message, args = _fields(recorded.state, made.state), _fields(recorded.message, made.message), recorded.args
-    old, new = (args or {}).get("sends"), (made.args or {}).get("sends", ())
+    state = _fields(recorded.state, made.state)
+    message = _fields(recorded.message, made.message)
+    args = recorded.args
+    old = (args or {}).get("sends")
+    new = (made.args or {}).get("sends", ())
     if args and isinstance(old, list) and len(old) == len(new):
         sends = [_text(one, other) if _receiver(one) == _receiver(other) else one for one, other in zip(old, new, strict=True)]
         args = args | {"sends": sends}
@@ -79,7 +82,8 @@ def _never_reaches(model: Model, wanted: Eventually, states: Sequence[GlobalStat
 def _cannot_reach(model: Model, wanted: Recoverable, first: GlobalState, limits: Limits) -> bool:
     if not wanted.when(*first.locals):
         return False
-    waiting, visited = [first], {first}
+    waiting = [first]
+    visited = {first}
     for state in waiting:
         limits.check()
         if wanted.goal(*state.locals):

@@ -205,7 +205,8 @@ def load(name: str, settings: Iterable[str] = (), node: str | None = None) -> Sc
     """
     path = _path(name)
     scenario, lines = _read(path, name)
-    is_shipped, bugs = path.resolve().parent.parent == FOLDER.resolve(), scenario.bugs
+    is_shipped = path.resolve().parent.parent == FOLDER.resolve()
+    bugs = scenario.bugs
     with located(name, lines):
         if node is None:
             require_no_program(scenario.node)

@@ -58,7 +58,8 @@ def left_out(scenario: Scenario) -> str | None:
 
 def judge(id_: str, limits: Limits) -> Result:
     """Check a documented bug, which is given by its name or by its switch."""
-    paths, name = {path.stem: path for path in shipped(BUGS)}, bug_named(id_)
+    paths = {path.stem: path for path in shipped(BUGS)}
+    name = bug_named(id_)
     if name in paths:
         return replace(judge_scenario(name, _load(paths[name]), limits), subject=id_)
     if name in known_bugs():

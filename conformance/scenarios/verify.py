@@ -146,7 +146,8 @@ def real_recordings(folder: Path, limits: Callable[[], Limits], executor: Execut
     for component, its_names in groupby(names, lambda name: Path(name).parent):
         results = [*map(replayed, its_names)]
         failures = [result for result in results if result.verdict is not Verdict.HOLDS]
-        message, seconds = f"the reference agrees with {len(results)} traces", sum(result.seconds for result in results)
+        message = f"the reference agrees with {len(results)} traces"
+        seconds = sum(result.seconds for result in results)
         details = {"recordings": len(results), **_properties(results)}
         yield from failures or [Result(str(component), "check", Verdict.HOLDS, None, message, seconds, details)]
 

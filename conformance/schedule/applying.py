@@ -17,7 +17,8 @@ from kubeproof.impl.apiserver.registry.daemon_set import TEMPLATE_GENERATION
 from kubeproof.impl.apiserver.strategy import Object
 
 SETTINGS = ("Namespace", "ServiceAccount", "LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass", "StorageClass")
-CLAIM, VOLUME = "PersistentVolumeClaim", "PersistentVolume"
+CLAIM = "PersistentVolumeClaim"
+VOLUME = "PersistentVolume"
 OF_SERVER = ("uid", "resourceVersion", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "ownerReferences")
 
 
@@ -101,9 +102,11 @@ def _replicas(cluster: Sequence[Found]) -> dict[Ref, int]:
 def _as_written(found: Found) -> Found:
     """A workload without what a server has set. A CronJob stands for one of its Jobs, which has as much time as it needs."""
     metadata = {name: each for name, each in found.value["metadata"].items() if name not in OF_SERVER}
-    kind, spec = found.kind, found.value["spec"]
+    kind = found.kind
+    spec = found.value["spec"]
     if kind.name == "CronJob":
-        kind, spec = BY_RESOURCE["jobs"], spec["jobTemplate"]["spec"]
+        kind = BY_RESOURCE["jobs"]
+        spec = spec["jobTemplate"]["spec"]
     if kind.name == "Job":
         spec = {name: each for name, each in spec.items() if name != "activeDeadlineSeconds"}
         spec |= {"manualSelector": True} if "selector" in spec else {}

@@ -83,8 +83,12 @@ def install(change: Change, decide: Callable[[PodInfo, Snapshot], Decision], lim
 
 class _Installation:
     def __init__(self, change: Change, decide: Callable[[PodInfo, Snapshot], Decision], limits: Limits) -> None:
-        self._change, self._decide, self._limits = change, decide, limits
-        self._now, self._pending, self._result = BEGIN, 0, Installed()
+        self._change = change
+        self._decide = decide
+        self._limits = limits
+        self._now = BEGIN
+        self._pending = 0
+        self._result = Installed()
         self._server = Alone(lambda: timestamp(self._now), Random(0), libraries=LIBRARIES)
         self._workloads = {each.ref: number for number, each in enumerate(change.workloads)}
         self._running = {each.ref for each in change.stored if each.kind.name == "Pod" and each.value["spec"].get("nodeName")}
@@ -148,7 +152,8 @@ class _Installation:
 
     def _place_pending(self) -> bool:
         """Decide about each pod that has no node, as the queue orders them. Returns whether one has got a node."""
-        placed, pending = [], []
+        placed = []
+        pending = []
         for workload, pod in self._pods():
             attempt = self._result.attempts.get(pod.uid)
             is_placed = attempt.decision.node if attempt else Ref("Pod", *pod.key) in self._running and _is_old(pod)
@@ -156,7 +161,8 @@ class _Installation:
                 pending.append((workload, pod))
             else:
                 placed.append(pod)
-        snapshot, self._pending = self._snapshot(placed), len(pending)
+        snapshot = self._snapshot(placed)
+        self._pending = len(pending)
         for workload, pod in sorted(pending, key=lambda each: (-each[1].priority, self._workloads[each[0]])):
             self._limits.check()
             decision = self._decide(pod, snapshot)
@@ -178,7 +184,8 @@ class _Installation:
         return snapshot
 
     def _bind(self, decision: Decision, node: NodeInfo) -> Snapshot:
-        pod, snapshot = decision.state.pod, decision.state.snapshot
+        pod = decision.state.pod
+        snapshot = decision.state.snapshot
         reserved = VolumeBinding().reserve(decision.state, node)
         has_claims = isinstance(reserved, tuple) and decision.state.data.get(VolumeBinding.name)
         for resource, info in cast("tuple[tuple[str, ObjectInfo], ...]", reserved) if has_claims else ():

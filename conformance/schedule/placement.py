@@ -193,7 +193,8 @@ def _counted(workload: Found, installed: Installed, *, is_named: bool) -> Iterat
 
 def _awaits_volume(decision: Decision) -> bool:
     """Whether a pod is only pending because no provisioner runs here."""
-    pod, snapshot = decision.state.pod, decision.state.snapshot
+    pod = decision.state.pod
+    snapshot = decision.state.snapshot
     claims = [claim(snapshot, pod.namespace, name) for name in all_claim_names(pod)]
     classes = [storage_class(snapshot, each) for each in claims if each and not is_bound(each)]
     return UNBOUND in decision.message and all(
@@ -209,9 +210,11 @@ def _name(attempt: Attempt) -> str:
 
 def _message(attempt: Attempt) -> str:
     decision = attempt.decision
-    text, made = decision.message, decision.post_filter and decision.post_filter.chosen
+    text = decision.message
+    made = decision.post_filter and decision.post_filter.chosen
     if decision.node:
-        named, others = decision.best[:NAMED_MAX], len(decision.best) - NAMED_MAX
+        named = decision.best[:NAMED_MAX]
+        others = len(decision.best) - NAMED_MAX
         text = f"{_name(attempt)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
     elif made:
         text += f" Evicting {', '.join(['/'.join(each.key) for each in made.victims])} frees capacity on {made.node}."

@@ -50,7 +50,9 @@ class Application:
     def __init__(
         self, handler: Answers, token: str, streams: PodStreams | None = None, warn: Callable[[str], None] = note
     ) -> None:
-        self._handler, self._streams, self._warn = handler, streams, warn
+        self._handler = handler
+        self._streams = streams
+        self._warn = warn
         self._authorization = f"Bearer {token}".encode()
         self._open: set[asyncio.Event] = set()
         """One for each watch. It is set when there is something to do for the watch."""
@@ -132,13 +134,15 @@ class Application:
         self, number: int, watch: OpenWatch, seconds: int, send_line: Callable[[bytes], Awaitable[None]], closed: Awaitable[None]
     ) -> None:
         """Send the events of a watch until its time is over, the client has gone, or the server stops."""
-        changed, loop = asyncio.Event(), asyncio.get_running_loop()
+        changed = asyncio.Event()
+        loop = asyncio.get_running_loop()
         watch.notify = changed.set
         connection = asyncio.ensure_future(closed)
         connection.add_done_callback(lambda _: changed.set())
         self._open.add(changed)
         end = loop.time() + seconds
-        bookmark, is_due = watch.next_bookmark(loop.time(), end), False
+        bookmark = watch.next_bookmark(loop.time(), end)
+        is_due = False
         try:
             async with asyncio.timeout_at(end):
                 while not (self._is_stopping or connection.done()):

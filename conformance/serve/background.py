@@ -39,7 +39,8 @@ def running(options: Options, complete: Path) -> Iterator[Cluster]:
 
     The file `complete` gets the Run with all values. Its verdict counts if that of `out` is `unknown` for lack of them.
     """
-    stop, ready = Event(), Future[Cluster]()
+    stop = Event()
+    ready = Future[Cluster]()
 
     def on_ready(url: str, kubeconfig: Path) -> None:
         ready.set_result(Cluster(url, kubeconfig.absolute(), Path(options.out or complete)))

@@ -58,11 +58,13 @@ def _wait(process: subprocess.Popen[bytes], received: list[int], *, has_group: b
         with suppress(ProcessLookupError, PermissionError):  # macOS refuses signals to a group of zombies
             os.killpg(process.pid, number) if has_group else process.send_signal(number)
 
-    deadline, sent = inf, 0
+    deadline = inf
+    sent = 0
     while process.returncode is None and time.monotonic() < deadline:
         for number in received[sent:]:
             send(number)
-            deadline, sent = min(deadline, time.monotonic() + GRACE_S), sent + 1
+            deadline = min(deadline, time.monotonic() + GRACE_S)
+            sent = sent + 1
         with suppress(subprocess.TimeoutExpired):
             process.wait(POLL_S)
     send(signal.SIGKILL)

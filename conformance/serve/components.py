@@ -44,7 +44,8 @@ def control_plane(
     """
     found = machines(nodes) if isinstance(nodes, int) else nodes
     for machine in found:
-        machine.behaviours, machine.writes_events = StandIn(rules).behaviour, True
+        machine.behaviours = StandIn(rules).behaviour
+        machine.writes_events = True
     options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo, hashed=hashed)
     cloud = cloud or cloud_of(found)
     masters = master(

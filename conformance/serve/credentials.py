@@ -70,7 +70,8 @@ def certificate(address: str, now: datetime, hosts: Sequence[str] = ()) -> Certi
 
 def write_certificate(identity: Certificate, folder: Path) -> tuple[Path, Path]:
     """Write a certificate and its key under the names that they have in a Secret. Returns both paths."""
-    certificate_file, key_file = folder / "tls.crt", folder / "tls.key"
+    certificate_file = folder / "tls.crt"
+    key_file = folder / "tls.key"
     certificate_file.write_bytes(identity.certificate)
     key_file.write_bytes(identity.key)
     return certificate_file, key_file

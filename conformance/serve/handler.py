@@ -80,7 +80,10 @@ class Handler:
         recording: Recording,
         destinations: Destinations | None = None,
     ) -> None:
-        self._server, self._clock, self._save, self._recording = server, clock, save, recording
+        self._server = server
+        self._clock = clock
+        self._save = save
+        self._recording = recording
         self._destinations = destinations or Destinations()
         self._waiting: dict[int, asyncio.Task[Response]] = {}
         """The requests and watches that wait for webhooks."""
@@ -228,7 +231,8 @@ class Handler:
         revision = 0
         while True:
             await asyncio.sleep(period_s)
-            old, revision = revision, self._server.store.store.revision
+            old = revision
+            revision = self._server.store.store.revision
             if 0 < old < revision:
                 self.compact(old)
 

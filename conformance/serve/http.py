@@ -18,7 +18,8 @@ Send = Callable[[Message], Awaitable[None]]
 
 BODY_MAX = 3 * 1024 * 1024
 """The greatest request body in bytes, as in the real server (apiserver, pkg/server/config.go)."""
-JSON, YAML = "application/json", "application/yaml"
+JSON = "application/json"
+YAML = "application/yaml"
 
 
 async def request_body(receive: Receive) -> bytes:
@@ -51,16 +52,21 @@ def encoded(value: Any, *, is_sorted: bool = False) -> bytes:
 
 async def send_response(send: Send, response: Response, accept: str) -> None:
     """Send a response whose body is an object, a text, bytes or nothing. Objects are YAML if the client wants that most."""
-    media_type, body = "", b""
+    media_type = ""
+    body = b""
     if isinstance(response.body, bytes):
-        media_type, body = "application/octet-stream", response.body
+        media_type = "application/octet-stream"
+        body = response.body
     elif isinstance(response.body, str):
-        media_type, body = "text/plain; charset=utf-8", response.body.encode()
+        media_type = "text/plain; charset=utf-8"
+        body = response.body.encode()
     elif response.body is not None and accept.startswith(YAML):
-        media_type, body = YAML, yaml.safe_dump(response.body, sort_keys=False, allow_unicode=True).encode()
+        media_type = YAML
+        body = yaml.safe_dump(response.body, sort_keys=False, allow_unicode=True).encode()
     elif response.body is not None:
         # Go compares managedFields and other raw JSON as bytes. What lists and watches read from the store is sorted already.
-        media_type, body = JSON, encoded(response.body, is_sorted="items" not in response.body) + b"\n"
+        media_type = JSON
+        body = encoded(response.body, is_sorted="items" not in response.body) + b"\n"
     if media_type:
         response = response._replace(headers={"Content-Length": str(len(body)), **response.headers})
     await send_head(send, response, media_type)

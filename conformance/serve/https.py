@@ -114,7 +114,10 @@ class _Server(uvicorn.Server):
         until: Event | None,
     ) -> None:
         super().__init__(config)
-        self._ready, self._stop, self._background, self._until = ready, stop, background, until
+        self._ready = ready
+        self._stop = stop
+        self._background = background
+        self._until = until
         self.error: BaseException | None = None
         """An error in what runs alongside the server, which ends it."""
 
@@ -131,7 +134,8 @@ class _Server(uvicorn.Server):
 
     def _ended(self, task: asyncio.Task[None]) -> None:
         if not task.cancelled():
-            self.error, self.should_exit = task.exception(), True
+            self.error = task.exception()
+            self.should_exit = True
 
     async def shutdown(self, sockets: list[socket.socket] | None = None) -> None:
         self._task.cancel()

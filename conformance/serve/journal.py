@@ -73,7 +73,8 @@ class Journal:
     def _append(self) -> None:
         if self._on_commit is not None:
             self._on_commit()
-        backend, size = self.store.backend, os.fstat(self._file).st_size
+        backend = self.store.backend
+        size = os.fstat(self._file).st_size
         try:
             _write(self._file, Commit(_changes(backend.key), _changes(backend.meta), _changes(backend.lease)))
             if self._is_durable:

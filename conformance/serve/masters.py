@@ -50,7 +50,8 @@ class OpenWatch:
     """A watch of a client (application.py). Servers of a simulated cluster send no bookmarks besides the first."""
 
     def __init__(self, watch: RemoteWatch, close: Callable[[], None]) -> None:
-        self.take, self.close = watch.take, close
+        self.take = watch.take
+        self.close = close
         self._watch = watch
 
     @property
@@ -75,7 +76,10 @@ class Master:
     """Answers the requests of clients at the port of one master (application.py, Answers)."""
 
     def __init__(self, cluster: LiveCluster, number: int, changed: Callable[[], None], token_key: str) -> None:
-        self._cluster, self._number, self._changed, self._token_key = cluster, number, changed, token_key
+        self._cluster = cluster
+        self._number = number
+        self._changed = changed
+        self._token_key = token_key
 
     async def answer(self, request: Request) -> tuple[int, Response]:
         """Wait for the response to a request."""

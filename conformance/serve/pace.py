@@ -16,7 +16,8 @@ class Pace:
     """Lets the time of a world pass as fast as that of its clients, or as fast as it can."""
 
     def __init__(self, world: World) -> None:
-        self._world, self._changed = world, asyncio.Event()
+        self._world = world
+        self._changed = asyncio.Event()
 
     def look(self) -> None:
         """Look for what happens next: a client has done something."""
@@ -24,7 +25,8 @@ class Pace:
 
     async def run(self) -> None:
         """Run until the task is cancelled."""
-        world, loop = self._world, asyncio.get_running_loop()
+        world = self._world
+        loop = asyncio.get_running_loop()
         begun = loop.time() - world.now_ms / 1000
         while True:
             self._changed.clear()

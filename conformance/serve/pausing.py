@@ -19,7 +19,9 @@ class Pausing:
         self, start: Start, handler: Handler, handle: Handle, notify: Callable[[], None], warn: Callable[[str], None] = note
     ) -> None:
         self._process: Running = start(handle, notify)
-        self._handler, self._notify, self._warn = handler, notify, warn
+        self._handler = handler
+        self._notify = notify
+        self._warn = warn
         self._paused: tuple[Requests, asyncio.Future[Response]] | None = None
         self._noted: set[str] = set()
         self.user_agent = self._process.user_agent
@@ -36,7 +38,8 @@ class Pausing:
         """Do what is to be done, up to a request that has to wait. Yields after each request."""
         if self._paused and not self._paused[1].done():
             return
-        paused, self._paused = self._paused, None
+        paused = self._paused
+        self._paused = None
         work, response = (paused[0], paused[1].result()) if paused else (self.work(now), None)
         if response and response.warnings:
             self._note_skipped(response)

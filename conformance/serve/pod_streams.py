@@ -36,7 +36,8 @@ class PodStreams:
     """Responds with the texts of a stand-in. `handle` reads from the API server."""
 
     def __init__(self, stand_in: StandIn, handle: Callable[[Request], Response]) -> None:
-        self._stand_in, self._handle = stand_in, handle
+        self._stand_in = stand_in
+        self._handle = handle
         self.is_stopping = False
 
     async def serve(self, request: Request, code: int, scope: Mapping[str, Any], receive: Receive, send: Send) -> bool:
@@ -44,7 +45,8 @@ class PodStreams:
         found = PATH.fullmatch(request.path)
         if not found or code != ACCEPTED[found[2]]:
             return False
-        path, name = found[1], request.query.get("container", "")
+        path = found[1]
+        name = request.query.get("container", "")
         container = self._container(path, name)
         if container is None:
             return False
@@ -76,7 +78,8 @@ class PodStreams:
 
     def _logs(self, container: Container, request: Request) -> bytes:
         """The logs of the present or the previous run (kubelet.go, validateContainerLogStatus)."""
-        state, previous = container.status.get("state", {}), container.status.get("lastState", {}).get("terminated")
+        state = container.status.get("state", {})
+        previous = container.status.get("lastState", {}).get("terminated")
         run = previous if request.is_set("previous") else state.get("running") or state.get("terminated") or previous
         if run is None and request.is_set("previous"):
             raise bad_request(f"previous terminated {container} not found")

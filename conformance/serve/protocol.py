@@ -68,7 +68,8 @@ class _Joining:
     """Writes what is written in one step of the event loop at the end of the step."""
 
     def __init__(self, transport: asyncio.Transport, loop: asyncio.AbstractEventLoop) -> None:
-        self._transport, self._loop = transport, loop
+        self._transport = transport
+        self._loop = loop
         self._waiting = bytearray()
 
     def write(self, data: bytes) -> None:
@@ -87,5 +88,6 @@ class _Joining:
 
     def _flush(self) -> None:
         if self._waiting:
-            data, self._waiting = bytes(self._waiting), bytearray()
+            data = bytes(self._waiting)
+            self._waiting = bytearray()
             self._transport.write(data)

@@ -17,7 +17,8 @@ from kubeproof.conformance.serve.websocket import BINARY, WebSocket, is_websocke
 from kubeproof.impl.apiserver.errors import bad_request
 from kubeproof.impl.node.stand_in import Executed
 
-V4, V5 = "v4.channel.k8s.io", "v5.channel.k8s.io"
+V4 = "v4.channel.k8s.io"
+V5 = "v5.channel.k8s.io"
 CHANNELS = {"stdout": 1, "stderr": 2, "error": 3}
 SYN_STREAM, SYN_REPLY, FIN = 0x8003_0001, 0x8003_0002, 1 << 24
 """The first word of these control frames in SPDY 3, and the flag of a stream's last frame."""
@@ -72,7 +73,8 @@ async def _over_spdy(
     """Streams are recognised by the order in which client-go opens them (tools/remotecommand/v2.go and v3.go)."""
     transport.write(encode_switch("SPDY/3.1", f"X-Stream-Protocol-Version: {V4}"))
     opened = [name for name in ("error", "stdin", "stdout", "stderr") if name in contents or name == "stdin" in flags]
-    streams, headers = dict[str, int](), zlib.compressobj()
+    streams = dict[str, int]()
+    headers = zlib.compressobj()
     for name in [*opened, *(["resize"] if "tty" in flags else [])]:
         kind = 0
         while kind != SYN_STREAM:

@@ -24,7 +24,8 @@ class RunFile:
     """Takes the lines of a Run."""
 
     def __init__(self, path: str, file: FileIO) -> None:
-        self._path, self._file = path, file
+        self._path = path
+        self._file = file
         self.failure: InvalidInput | None = None
 
     def write(self, line: bytearray, /) -> None:

@@ -76,7 +76,8 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         if journal:
             stack.callback(journal.close)
         store = journal.store if journal else Server.alone()
-        clock, seed = Clock(present), randbits(SEED_BITS)
+        clock = Clock(present)
+        seed = randbits(SEED_BITS)
         output, hashed = stack.enter_context(open_runs(options.out, options.complete_out))
         token = token_urlsafe(32)
         access = Access(options.authorization, digest(token))

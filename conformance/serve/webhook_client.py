@@ -47,7 +47,8 @@ class _Response:
 
     def __init__(self) -> None:
         self.parser = httptools.HttpResponseParser(self)
-        self.location, self.body = "", bytearray()
+        self.location = ""
+        self.body = bytearray()
         self.is_complete = self.has_length = self.has_head = self.is_reusable = False
 
     def on_header(self, name: bytes, value: bytes) -> None:
@@ -77,7 +78,9 @@ class WebhookClient:
     def __init__(
         self, destinations: Destinations, resolve: Resolve = _addresses, connect: Connect = asyncio.open_connection
     ) -> None:
-        self._destinations, self._resolve, self._connect = destinations, resolve, connect
+        self._destinations = destinations
+        self._resolve = resolve
+        self._connect = connect
         self._noted: set[str] = set()
         self._idle: dict[tuple[object, ...], list[Streams]] = {}
         """The open connections without a call, by their address and by all that their verification has depended on."""
@@ -124,7 +127,8 @@ class WebhookClient:
             code = response.parser.get_status_code()
             if code not in (301, 302, 303, 307, 308) or not response.location:
                 return Result("responded", _text(response.body), code)
-            url, body = urlsplit(urljoin(url.geturl(), response.location)), body if code >= 307 else b""
+            url = urlsplit(urljoin(url.geturl(), response.location))
+            body = body if code >= 307 else b""
         raise _Failed(f"stopped after {REDIRECTS_MAX} redirects")
 
     async def _send(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool, body: bytes) -> _Response:
@@ -138,7 +142,8 @@ class WebhookClient:
 
     async def _connected(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool) -> Streams:
         """A connection to the first address that accepts one. The certificate must be valid for one of the names."""
-        host, port = url.hostname or "", url.port or PORTS[url.scheme]
+        host = url.hostname or ""
+        port = url.port or PORTS[url.scheme]
         found = await self._resolve(host)
         allowed = [each for each in found if self._destinations.allows(each)]
         if not allowed:
@@ -184,7 +189,8 @@ def _tls(ca_bundle: str, is_trusted: bool) -> ssl.SSLContext:
 async def _exchanged(streams: Streams, url: SplitResult, body: bytes, idle: list[Streams] | None) -> _Response:
     """Send a request, read its response, and close the connection or add it to `idle`. Without a body the request is a GET."""
     reader, writer = streams
-    response, size = _Response(), 0
+    response = _Response()
+    size = 0
     try:
         path = quote((url.path or "/") + (url.query and f"?{url.query}"), KEPT_IN_PATHS)
         head = (

@@ -114,7 +114,9 @@ class Actor:
     """A worker somewhere in the cluster. `result` refers to that of its task."""
 
     def __init__(self, ray: Any, handle: Any, number: int) -> None:
-        self._ray, self._handle, self._number = ray, handle, number
+        self._ray = ray
+        self._handle = handle
+        self._number = number
         self.result: Any = None
 
     def send(self, task: Any) -> None:
@@ -143,7 +145,8 @@ class _Serving:
     """The actor's side."""
 
     def __init__(self, work: Callable[[Any], Any], place: Place) -> None:
-        self._work, self._place = work, place
+        self._work = work
+        self._place = place
         self._is_prepared = False
 
     def do(self, task: Any) -> tuple[Any, Mapping[str, bytes]]:
@@ -204,7 +207,9 @@ class _Keeping:
     """The actor's side of a team."""
 
     def __init__(self, make: Callable[[int], Member], number: int, place: Place) -> None:
-        self._make, self._number, self._place = make, number, place
+        self._make = make
+        self._number = number
+        self._place = place
         self._member: Member = None
 
     def call(self, method: str, *arguments: Any) -> Any:

@@ -50,7 +50,8 @@ class Pool(ABC, Generic[W]):
 
     def over(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
         """Do the tasks as `Executor.over` says."""
-        waiting, numbers = iter(tasks), count(1)
+        waiting = iter(tasks)
+        numbers = count(1)
         busy: dict[W, tuple[T, int]] = {}
         lost: list[str] = []
 

@@ -71,7 +71,8 @@ class Process:
     """A process at the other end of a pipe."""
 
     def __init__(self, connection: Connection, process: BaseProcess) -> None:
-        self.connection, self._process = connection, process
+        self.connection = connection
+        self._process = process
 
     def send(self, task: Any) -> None:
         """Send a task."""
@@ -99,7 +100,8 @@ class Process:
     def _end(self) -> str:
         """Wait for the end of a process that has closed its pipe, and describe it."""
         self._process.join()
-        name, code = self._process.name, self._process.exitcode or 0
+        name = self._process.name
+        code = self._process.exitcode or 0
         if code == -signal.SIGKILL:
             return f"{name} was killed by SIGKILL, which the kernel sends when memory runs out"
         return f"{name} " + (f"was killed by {signal.Signals(-code).name}" if code < 0 else f"exited with code {code}")

@@ -18,7 +18,8 @@ from kubeproof.impl.client.requests import CONFIG_MAPS, LEASES, Object
 from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER
 
 API_SERVER = "kube-apiserver"
-JSON, MERGE_PATCH = "application/json", "application/merge-patch+json"
+JSON = "application/json"
+MERGE_PATCH = "application/merge-patch+json"
 SYSTEM_NAMESPACE = "kube-system"
 OUTAGE_S = 5
 

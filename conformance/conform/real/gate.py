@@ -40,7 +40,8 @@ def make_failure(code: int, reason: str) -> Response:
     return Response(code, status)
 
 
-REJECTED, NO_RESPONSE = make_failure(500, "InternalError"), make_failure(504, "Timeout")
+REJECTED = make_failure(500, "InternalError")
+NO_RESPONSE = make_failure(504, "Timeout")
 
 
 @dataclass(eq=False)

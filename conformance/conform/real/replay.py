@@ -52,7 +52,8 @@ class RealCluster:
         except Refuted as refutation:
             verdict, message = Verdict.HOLDS, f"refuted on Kubernetes {details['version']}: {refutation}"
         except (Inconclusive, LimitReached) as problem:
-            verdict, message = Verdict.UNKNOWN, f"neither confirmed nor refuted: {problem}"
+            verdict = Verdict.UNKNOWN
+            message = f"neither confirmed nor refuted: {problem}"
         result = Result(path, REPLAY, verdict, violated, shortened(message), time.perf_counter() - begun, details)
         return about(result, violated or REPLAY)
 

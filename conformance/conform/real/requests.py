@@ -26,7 +26,9 @@ RESOURCES = {
 """The kinds that a Run may have. None of them makes the API server call another host."""
 COMPUTED_NAMES = (requests.REPLICA_SETS, requests.CONTROLLER_REVISIONS, requests.JOBS)
 """Controllers name these after a hash or a time, which need not be that of the Run."""
-CREATE, UPDATE, DELETE = "create", "update", "delete"
+CREATE = "create"
+UPDATE = "update"
+DELETE = "delete"
 _VERBS = {"POST": CREATE, "PUT": UPDATE, "PATCH": UPDATE, "DELETE": DELETE}
 _NAME = r"[a-z0-9][a-z0-9.-]*"
 _PATH = re.compile(

@@ -76,7 +76,8 @@ def _select_family(objects: Objects, write: Write) -> Excerpt | None:
 def _select_volumes(objects: Objects, write: Write) -> Excerpt | None:
     if write.kind not in (VOLUMES, CLAIMS) or write.old is None or write.new is None:
         return None
-    volumes, claims = objects.all(VOLUMES), objects.all(CLAIMS)
+    volumes = objects.all(VOLUMES)
+    claims = objects.all(CLAIMS)
     present = {*map(uid, claims)}
     if claimant(write.new) != claimant(write.old) and claimant(write.new) not in {"", *present}:
         return None  # The claim was in the binder's cache, and is removed by now. Nothing is left to compare the volume with.

@@ -44,7 +44,8 @@ class Views:
         known = {self._recorded[index].key}
         changes: defaultdict[str, dict[tuple[str, str], Object | None]] = defaultdict(dict)
         for earlier in reversed(range(self._recorded[index].observed, index)):
-            recorded, write = self._recorded[earlier], self.writes[earlier]
+            recorded = self._recorded[earlier]
+            write = self.writes[earlier]
             if recorded.verb == "evict" or (write.actor == actor and not _reports_earlier_spec(write)):
                 known.add(recorded.key)
             elif write.kind in kinds and recorded.key not in known:

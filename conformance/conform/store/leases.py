@@ -74,6 +74,7 @@ def _wait_for_deletion(watch: Watch, names: list[str], ttl_s: int, enough: int) 
         return [name for name in names if name not in deleted]
 
     if not watch.stream.wait(lambda: len(names) - len(list_remaining()) >= enough, extra_s=ttl_s):
-        probe, name = watch.stream.probe, list_remaining()[0]
+        probe = watch.stream.probe
+        name = list_remaining()[0]
         problem = "still exists" if probe.read(name).entries else "was deleted without an event"
         raise Violated(f"{name} {problem}, {probe.timeout_s:g} s after the end of its lease of {ttl_s} s")

@@ -18,7 +18,9 @@ from kubeproof.impl.store.records import KeyValue
 
 T = TypeVar("T")
 
-ADDED, MODIFIED, DELETED = "ADDED", "MODIFIED", "DELETED"
+ADDED = "ADDED"
+MODIFIED = "MODIFIED"
+DELETED = "DELETED"
 COMPACTED = "etcdserver: mvcc: required revision has been compacted"
 FUTURE = "etcdserver: mvcc: required revision is a future revision"
 """etcd's client recognises errors by their text (api/v3rpc/rpctypes/error.go)."""

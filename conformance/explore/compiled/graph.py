@@ -57,7 +57,9 @@ def components(first: Any, targets: Any, inside: Any) -> Any:
     order = np.full(states, -1, np.int32)
     low = np.empty(states, np.int32)
     component = np.full(states, -1, np.int32)
-    stack, path, edge = np.empty(states, np.int32), np.empty(states, np.int32), np.empty(states, np.int64)
+    stack = np.empty(states, np.int32)
+    path = np.empty(states, np.int32)
+    edge = np.empty(states, np.int64)
     height = visited = found = 0
     for root in range(states):
         if not inside[root] or order[root] >= 0:
@@ -107,7 +109,8 @@ def way_between(first: Any, targets: Any, inside: Any, begin: int, wanted: Any) 
     came_from = np.full(len(inside), -1, np.int32)
     queue = np.empty(len(inside) + 1, np.int32)
     queue[0] = begin
-    head, tail = 0, 1
+    head = 0
+    tail = 1
     while head < tail:
         state = queue[head]
         head += 1

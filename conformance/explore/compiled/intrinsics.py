@@ -11,7 +11,9 @@ from numba.extending import intrinsic
 
 from kubeproof.conformance.explore.compiled.tables import LINE, SHORT_LINE
 
-_WORD, _HALF, _BYTE = ir.IntType(64), ir.IntType(32), ir.IntType(8)
+_WORD = ir.IntType(64)
+_HALF = ir.IntType(32)
+_BYTE = ir.IntType(8)
 
 
 def _address(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
@@ -102,7 +104,8 @@ def look_at_short_line(_context: Any, lines: Any, line: Any, low: Any, high: Any
 @intrinsic
 def add_to_short_line(_context: Any, lines: Any, line: Any, taken: Any, low: Any, high: Any) -> Any:
     def codegen(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-        address, (_, _, taken, low, high) = _address(context, builder, signature, arguments), arguments
+        address = _address(context, builder, signature, arguments)
+        (_, _, taken, low, high) = arguments
         count = builder.trunc(taken, _HALF)
         place = _element(builder, address, _HALF, _WORD(15))
         swapped = builder.cmpxchg(place, count, builder.add(count, _HALF(1)), "acq_rel", "monotonic")

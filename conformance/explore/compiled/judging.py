@@ -24,10 +24,13 @@ def unjudged(rows: Any, changed: Any, start: int, asked: Asked, keys: Any, found
     rows from `start` on, and only at combinations in which a local state has just changed. Returns how many were found, and the
     row at which it stopped.
     """
-    count, row, mask = 0, start, np.uint64(keys.shape[0] - 1)
+    count = 0
+    row = start
+    mask = np.uint64(keys.shape[0] - 1)
     last = found.shape[0] - asked.columns.shape[0]
     while row < rows.shape[0] and count <= last:
-        end, behind = count, min(rows.shape[0], row + AT_ONCE)
+        end = count
+        behind = min(rows.shape[0], row + AT_ONCE)
         while row < behind and end <= last:
             component = changed[row]
             if component == CHANGED_MANY:

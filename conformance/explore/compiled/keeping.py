@@ -115,7 +115,9 @@ def build_row(world: World, row: Any, steps: StepTable, batch: Batch, entry: Any
         for at in range(new.shape[0]):
             new[at] = batch.built[entry, at]
         return
-    step, place, via = batch.step[entry], batch.place[entry], batch.via[entry]
+    step = batch.step[entry]
+    place = batch.place[entry]
+    via = batch.via[entry]
     end = copy_without(world, row, -1 if via == VIA_DUPLICATE else place, new)
     new[world.components] = batch.budget[entry]
     if via == VIA_DUPLICATE:

@@ -117,7 +117,8 @@ def cut(world: World, link: Any, row: Any, end: int, component: Any, others: Any
     """Remove the messages in flight between a component and `others`, a bit set. Returns the new end."""
     kept = world.components + 1
     for place in range(world.components + 1, end):
-        sender, receiver = link[row[place]] // world.components - 1, link[row[place]] % world.components
+        sender = link[row[place]] // world.components - 1
+        receiver = link[row[place]] % world.components
         lost = (sender == component and others >> receiver & 1) or (receiver == component and others >> sender & 1)
         if not lost:
             row[kept] = row[place]

@@ -16,7 +16,8 @@ from kubeproof.conformance.explore.compiled.primitives import (
 )
 from kubeproof.conformance.explore.compiled.tables import LINE, OVERHANG, SHORT_LINE, Fingerprints
 
-_FOUND, _LOW = np.uint64(0xFFFF), np.uint64(0xFFFFFFFF)
+_FOUND = np.uint64(0xFFFF)
+_LOW = np.uint64(0xFFFFFFFF)
 AHEAD = 24
 """So many look-ups take longer than a cache line needs to arrive from memory."""
 

@@ -56,9 +56,11 @@ from kubeproof.conformance.explore.compiled.tables import (
     World,
 )
 
-_STEP, _BYTE = np.uint64(0xFFFFFF), np.uint64(0xFF)
+_STEP = np.uint64(0xFFFFFF)
+_BYTE = np.uint64(0xFF)
 _SPREAD = np.uint64(0x9E3779B1)
-_PLUS, _MINUS = np.uint64(1), np.uint64(0xFFFFFFFFFFFFFFFF)
+_PLUS = np.uint64(1)
+_MINUS = np.uint64(0xFFFFFFFFFFFFFFFF)
 
 
 @inlined
@@ -187,7 +189,8 @@ def remember(kept: bool, steps: StepTable, received: Any, slot: Any, local: Any,
 @compiled
 def not_in_flight(row: Any, first: int, end: int, step: Any, sends: Any, message_words: Any) -> tuple[int, Any]:
     """The number of messages of a step that are not in flight yet, and the sum of their words."""
-    count, word = 0, np.uint64(0)
+    count = 0
+    word = np.uint64(0)
     for at in range(step[FIRST_SENT], step[FIRST_SENT] + step[SENT_COUNT]):
         if not contains(row, first, end, sends[at]):
             count += 1
@@ -280,9 +283,11 @@ def keep_new(
         for at in range(list_unseen(seen, fingerprints[:pending], first, unseen)):
             entry = unseen[at]
             if add_to_seen(seen, fingerprints[entry]):
-                row, new = rows[origin[entry, ROW]], new_rows[count]
+                row = rows[origin[entry, ROW]]
+                new = new_rows[count]
                 new[components] = origin[entry, LEFT]
-                step, place = origin[entry, STEP], origin[entry, PLACE]
+                step = origin[entry, STEP]
+                place = origin[entry, PLACE]
                 changed[count], reached[count] = build(components, kept, row, steps, sends, step, place, new)
                 count += 1
     return count

@@ -51,7 +51,10 @@ def collect(world: World, row: Any, number: Any, steps: StepTable, asks: Asks, b
     for image in range(world.images):
         batch.sums[image] = sum_of(world, steps, row, image)
     for move in range(moves):
-        step, place, left, via = batch.moves[move, 0], batch.moves[move, 1], batch.moves[move, 2], batch.moves[move, 3]
+        step = batch.moves[move, 0]
+        place = batch.moves[move, 1]
+        left = batch.moves[move, 2]
+        via = batch.moves[move, 3]
         if step != NOT_ENABLED and steps.steps[step, SIMPLE]:
             outside, least = after_step(world, row, end, steps, step, place, batch)
         elif VIA_DROP <= via < VIA_JOINT and not world.fifo:
@@ -139,7 +142,8 @@ def note_move(steps: StepTable, budget: Any, cost: Any, step: Any, place: Any, v
 @inlined
 def after_step(world: World, row: Any, end: Any, steps: StepTable, step: Any, place: Any, batch: Batch) -> Any:
     """Whether a simple step for the message at `place` (-1: none) leads outside the bounds, and the least sum after it."""
-    first, sent = steps.steps[step, FIRST_SENT], steps.steps[step, SENT_COUNT]
+    first = steps.steps[step, FIRST_SENT]
+    sent = steps.steps[step, SENT_COUNT]
     fresh = 0
     for at in range(first, first + sent):
         if not (world.kept and contains(row, world.components + 1, end, steps.sends[at])):

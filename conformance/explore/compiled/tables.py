@@ -144,12 +144,17 @@ class Moves(NamedTuple):
     received: Words
 
 
-SENT_SHIFT, COST_SHIFT, LOCAL_SHIFT = np.uint64(24), np.uint64(32), np.uint64(40)
+SENT_SHIFT = np.uint64(24)
+COST_SHIFT = np.uint64(32)
+LOCAL_SHIFT = np.uint64(40)
 
 # How a state was reached (`Found.reached`), 0 if that does not matter. Bits 0-5: the component that took the last step, + 1.
 # Bit 6: whether the step consumed a message and sent none, so that there was less room before it. Bits 7-15: which of the first
 # NEW_MAX messages in flight it sent.
-REACHED_BY, ROOM_SHIFT, NEW_SHIFT, NEW_MAX = 63, 6, 7, 9
+REACHED_BY = 63
+ROOM_SHIFT = 6
+NEW_SHIFT = 7
+NEW_MAX = 9
 
 
 class Successors(NamedTuple):
@@ -231,4 +236,5 @@ class Edges(NamedTuple):
 
 # `via`: a step's number, -1 minus the number of a delivered message, VIA_JOINT plus that of a joint event, or one of these.
 VIA_JOINT = 1 << 30
-VIA_DROP, VIA_DUPLICATE = VIA_JOINT - 2, VIA_JOINT - 1
+VIA_DROP = VIA_JOINT - 2
+VIA_DUPLICATE = VIA_JOINT - 1

@@ -69,7 +69,8 @@ class Partition:
 
     def __init__(self, number: int, workers: int, model: Model, world: World, limits: Limits) -> None:
         width = len(model.component_names) + 1 + model.messages_max
-        self._number, self._workers = number, workers
+        self._number = number
+        self._workers = workers
         # Arrays that arrive from elsewhere are read-only, for which nothing is compiled: this one and others are copied.
         self._world = world._replace(joint=np.array(world.joint))
         self._limits = limits
@@ -80,9 +81,12 @@ class Partition:
         self._sizes: list[int] = []
         self._steps: KnownSteps | None = None
         self._version = 0
-        self._seen, self._count = Seen(), 0
-        self._sent, self._sent_count = Seen(), 0
-        self._level, self._made = Chunks(width, 1), Chunks(width, 1)
+        self._seen = Seen()
+        self._count = 0
+        self._sent = Seen()
+        self._sent_count = 0
+        self._level = Chunks(width, 1)
+        self._made = Chunks(width, 1)
         self._tasks: deque[Task] = deque()
 
     def turn(self) -> tuple[None]:
@@ -117,7 +121,8 @@ class Partition:
         self._combinations.questions.clear()
         batches = self._batches(known.table)
         if self._sent_count > SENT_MAX:
-            self._sent, self._sent_count = Seen(), 0
+            self._sent = Seen()
+            self._sent_count = 0
         return result._replace(is_done=not self._tasks), *batches
 
     def receive(self, *batches: Batch) -> tuple[int]:
@@ -133,7 +138,8 @@ class Partition:
             for start in range(0, len(fresh), PIECE):
                 piece = fresh[start : start + PIECE]
                 room = self._level.room(0, len(piece))
-                room.rows[: len(piece)], room.reached[: len(piece)] = piece, 0
+                room.rows[: len(piece)] = piece
+                room.reached[: len(piece)] = 0
                 self._level.keep(0, len(piece))
             self._count += len(fresh)
             found += len(fresh)
@@ -151,7 +157,8 @@ class Partition:
     def _known(self, version: int, steps: StepTable) -> KnownSteps:
         """The steps, copied when they are new."""
         if self._steps is None or version != self._version:
-            table, self._version = StepTable(*map(np.array, steps)), version
+            table = StepTable(*map(np.array, steps))
+            self._version = version
             last = max(int(numbers.max()) for numbers in (steps.values, steps.event_steps, steps.part_steps))
             self._steps = self._moves.learn(table, last + 1, len(steps.events))
         return self._steps

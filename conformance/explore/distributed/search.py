@@ -40,7 +40,8 @@ class DistributedExploration(Exploration):
             raise ValueError("recoverable and eventually are checked only with all states on one machine")
         super().__init__(model, limits, progress=progress)
         self._learner = Learner(model, self.steps, processes)
-        self._gather, self._size = gather, size
+        self._gather = gather
+        self._size = size
         self._version = 0
         self._counts: tuple[Numbers, Numbers] = self._totals(), np.zeros(1, np.int64)
 
@@ -70,11 +71,13 @@ class DistributedExploration(Exploration):
             team.call(member, "turn")
         received = []
         busy = [*members]
-        steps, is_current = None, False
+        steps = None
+        is_current = False
         while busy:
             if not is_current:
                 self._version += 1
-                steps, is_current = team.share(self.steps.table()), True
+                steps = team.share(self.steps.table())
+                is_current = True
             calls = {
                 member: team.call(member, "expand", self._version, steps, self._properties.sizes, results=1 + team.size)
                 for member in busy

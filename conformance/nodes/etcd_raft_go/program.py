@@ -8,4 +8,7 @@ SOURCES = ETCD.sources
 PROGRAM = ETCD.name
 """go.etcd.io/raft/v3 v3.7.0; go.sum pins its dependencies."""
 
-build, built, is_built, why_not_built = ETCD.build, ETCD.built, ETCD.is_built, ETCD.why_not_built
+build = ETCD.build
+built = ETCD.built
+is_built = ETCD.is_built
+why_not_built = ETCD.why_not_built

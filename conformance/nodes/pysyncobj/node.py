@@ -181,7 +181,8 @@ class PySyncObj:
 
 def sent(to: int, message: Mapping[str, Any]) -> Sent:
     """Convert a message that the package has sent."""
-    type_, term = str(message["type"]), message.get("term")
+    type_ = str(message["type"])
+    term = message.get("term")
     next_index = message.get("next_node_idx")
     acknowledges = next_index - 1 if type_ == ANSWER_TO_APPEND and message["success"] and isinstance(next_index, int) else None
     return Sent(to, type_, frozen(message), term if isinstance(term, int) else None, acknowledges)

@@ -42,7 +42,8 @@ class Line:
     """One direction of a connection: whole messages, as they are on the wire. The first `_told` of them have been reported."""
 
     def __init__(self, source: socket.socket, target: socket.socket) -> None:
-        self._source, self._target = source, target
+        self._source = source
+        self._target = target
         self._read = b""
         self._held: deque[bytes] = deque()
         self._told = 0
@@ -89,18 +90,22 @@ class Relay:
     def connect(self) -> None:
         """Accept a connection if there is one, and forward its first message as soon as it has arrived."""
         if not self._sockets and select.select([self._server], [], [], 0)[0]:
-            one, other = self._server.accept()[0], socket.create_connection((HOST, self._listens))
+            one = self._server.accept()[0]
+            other = socket.create_connection((HOST, self._listens))
             self._sockets = [one, other]
             self._greeting = Line(one, other), Line(other, one)
         if self._greeting is not None and self._greeting[0].held():
             self._greeting[0].let_pass()
-            self.lines, self._greeting = self._greeting, None
+            self.lines = self._greeting
+            self._greeting = None
 
     def cut(self) -> None:
         """Break the connection."""
         for each in self._sockets:
             each.close()
-        self._sockets, self.lines, self._greeting = [], None, None
+        self._sockets = []
+        self.lines = None
+        self._greeting = None
 
     def close(self) -> None:
         self.cut()
@@ -192,7 +197,8 @@ class ConnectedMembers(Members):
         )
 
     def _line(self, sender: int, receiver: int) -> Line:
-        forth, back = self._relays.get((sender, receiver)), self._relays.get((receiver, sender))
+        forth = self._relays.get((sender, receiver))
+        back = self._relays.get((receiver, sender))
         lines = (forth or back).lines  # type: ignore[union-attr]
         assert lines is not None
         return lines[0] if forth else lines[1]
@@ -208,10 +214,12 @@ class ConnectedMembers(Members):
     # ---- messages
 
     def _receive(self, number: int, sender: int, message: Sent) -> None:
-        line, process = self._line(sender, number), self._processes[number]
+        line = self._line(sender, number)
+        process = self._processes[number]
         if not line.held():
             raise NotDelivered(f"no message is in flight from member {sender}")
-        passed, taken = frozen(line.let_pass()), process.taken
+        passed = frozen(line.let_pass())
+        taken = process.taken
         if passed != message.body:
             raise NotDelivered(f"the next message from member {sender} is {in_brief(passed)}")
         if not self._wait(lambda: process.taken > taken, number):

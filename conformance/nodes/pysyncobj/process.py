@@ -141,7 +141,8 @@ class Process:
     def read(self, stored_commit: int) -> Local:
         """Read the local state. The object does not contain the commit index on disk, so the caller passes it."""
         role = self._get("raftState")
-        leader, vote = self._get("raftLeader"), self._get("votedForNodeId")
+        leader = self._get("raftLeader")
+        vote = self._get("votedForNodeId")
         ids = [None, *(node.id for node in self.nodes)]
         return Local(
             role,

@@ -102,7 +102,8 @@ def _difference(node: Node, members: dict[int, Member], asked: Asked, step: Step
     assert isinstance(step.state, Member)
     was = members[asked.number]
     event = asked.cause.name if isinstance(asked.cause, Event) else RECEIVE
-    seen, reached = node.observe(was.number, was.state), node.observe(was.number, told.answer.state)
+    seen = node.observe(was.number, was.state)
+    reached = node.observe(was.number, told.answer.state)
     members[asked.number] = after(was, seen, reached, told.answer, event)
     return _first(_fields(step.state, _sends(step)), _fields(members[asked.number], told.answer.sends))
 

@@ -81,7 +81,8 @@ class Members:
         self._processes[number].receive(sender, pickle.loads(self._sent[sender, number, message.body]))
 
     def _posted(self, number: int, receivers: tuple[int, ...]) -> tuple[Sent, ...]:  # noqa: ARG002 (over TCP they matter)
-        posted, self._processes[number].posted = self._processes[number].posted, []
+        posted = self._processes[number].posted
+        self._processes[number].posted = []
         for to, message in posted:
             self._sent[number, to, frozen(message)] = pickle.dumps(message)
         return tuple([sent(to, message) for to, message in posted])

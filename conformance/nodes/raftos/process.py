@@ -53,7 +53,8 @@ class Process:
     """A node by its number, in a cluster of `members`, on a disk that may contain its earlier files."""
 
     def __init__(self, number: int, members: int, surroundings: Surroundings) -> None:
-        self._number, self._loop = number, surroundings.loop
+        self._number = number
+        self._loop = surroundings.loop
         self._others = [other for other in range(1, members + 1) if other != number]
         raftos = package()
         surroundings.enter(raftos)
@@ -118,7 +119,9 @@ class Process:
     def read(self) -> Local:
         """Read the local state."""
         state = self._node.state
-        role, storage, log = type(state.state).__name__, state.storage, state.log
+        role = type(state.state).__name__
+        storage = state.storage
+        log = state.log
         indices = (self._indices(log.next_index), self._indices(log.match_index)) if role == LEADER else ()
         return Local(
             role,
@@ -142,7 +145,8 @@ class Surroundings:
     """The environment of one or several nodes: a loop, and a disk on which each node has files of its own."""
 
     def __init__(self) -> None:
-        self.loop, self._disk = Loop(), Disk()
+        self.loop = Loop()
+        self._disk = Disk()
         self._asyncio = SimpleNamespace(**vars(asyncio))
         self._asyncio.futures = SimpleNamespace(InvalidStateError=asyncio.InvalidStateError)  # its place before Python 3.8
         self._asyncio.get_event_loop = lambda: self.loop
@@ -179,7 +183,8 @@ class Disk:
 class _File(io.BytesIO):
     def __init__(self, content: bytes, files: dict[str, bytes], name: str) -> None:
         super().__init__(content)
-        self._files, self._name = files, name
+        self._files = files
+        self._name = name
 
     def close(self) -> None:
         self._files[self._name] = self.getvalue()
@@ -197,7 +202,8 @@ class Queue:
 
     def taken(self) -> list[Mapping[str, Any]]:
         """Return the items added since the last call."""
-        items, self._items = self._items, []
+        items = self._items
+        self._items = []
         return items
 
 

@@ -52,7 +52,8 @@ class _Cluster:
     """Nodes that share a loop and a disk, on which each has files of its own."""
 
     def __init__(self, members: int) -> None:
-        self._members, self._surroundings = members, Surroundings()
+        self._members = members
+        self._surroundings = Surroundings()
         self._processes: dict[int, Process] = {}
         self._dead: dict[int, Panicked] = {}
 

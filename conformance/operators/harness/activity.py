@@ -58,7 +58,8 @@ class _Threads:
     """The threads of a process. The status files of some stay open, since opening one costs more than reading it."""
 
     def __init__(self, pid: int, open_max: int) -> None:
-        self._pid, self._open_max = pid, open_max
+        self._pid = pid
+        self._open_max = open_max
         self._readers: list[Callable[[], bytes]] = []
 
     def are_asleep(self) -> bool:

@@ -143,7 +143,8 @@ class Cluster:
         cloud = cloud_of(self.machines)
         self.rules = Rules(self.replacement, cloud, self.machines, snapshot.creations, self.wall)
         clock = Clock(lambda: timestamp(self.wall.read()))
-        access, start = Access("RBAC"), run_events.Options(seed=seed, time=clock.time, revision=self.revision)
+        access = Access("RBAC")
+        start = run_events.Options(seed=seed, time=clock.time, revision=self.revision)
         # A snapshot has the uids of one generator, which no test may draw again.
         self.server = Server(clock, Random(f"{seed} {self.revision}"), self._observe, store=self._store, access=access)
         self.handler = _Handler(self.server, clock, lambda: None, Recording(None, start))
@@ -183,7 +184,9 @@ class Cluster:
         self.begin_step(0)
         self.components.converge(self.jump, syncs=True)
         self.note_settled()
-        self._base, self.writes, self.versions = dict(self.objects), [], []
+        self._base = dict(self.objects)
+        self.writes = []
+        self.versions = []
         self.begin_step(0)
 
     def snapshot(self) -> Snapshot:
@@ -203,7 +206,8 @@ class Cluster:
                 resource = Resource("/apis/coordination.k8s.io/v1", "leases")
                 change: Object = {"spec": {"holderIdentity": "", "renewTime": micro_timestamp(long_ago)}}
             else:
-                resource, text = Resource("/api/v1", key.resource), self.locks[key]["metadata"]["annotations"][LEADER]
+                resource = Resource("/api/v1", key.resource)
+                text = self.locks[key]["metadata"]["annotations"][LEADER]
                 record = _record(text) | {"holderIdentity": "", "renewTime": timestamp(long_ago)}
                 change = {"metadata": {"annotations": {LEADER: json.dumps(record)}}}
             self.read(merge(resource.path(key.namespace, key.name), change))
@@ -276,7 +280,8 @@ class Cluster:
             self.rules.note_settled(is_any_cache_stale=is_any_cache_stale)
 
     def _observe(self, change: Write) -> None:
-        origin, key = ORIGIN.get() or Origin(USER, "apply"), key_of(change)
+        origin = ORIGIN.get() or Origin(USER, "apply")
+        key = key_of(change)
         if key.resource in UNRECORDED:
             return
         # An operator is an actor of its own, whichever user agent it sends.

@@ -49,8 +49,13 @@ class Deployment:
     """Keeps one replica running, as Kubernetes would."""
 
     def __init__(self, site: Site, test: OperatorTest, cluster: Cluster, service: Service, lock_step: LockStep, log: Log) -> None:
-        self._site, self._test, self._cluster, self._service = site, test, cluster, service
-        self._lock_step, self._log, self._replicas = lock_step, log, lock_step.replicas
+        self._site = site
+        self._test = test
+        self._cluster = cluster
+        self._service = service
+        self._lock_step = lock_step
+        self._log = log
+        self._replicas = lock_step.replicas
         self.webhooks = cluster.handler.webhooks = OperatorWebhooks(cluster, lambda: lock_step.leader, log.warn)
         self.startup = set(test.startup)
         """The milestones after which a replica has started."""
@@ -61,7 +66,9 @@ class Deployment:
 
     async def start(self) -> Replica:
         """Start a replica that takes over at once. Raises InvalidInput if the command cannot run."""
-        site, number, token = self._site, len(self._replicas) + 1, token_urlsafe(32)
+        site = self._site
+        number = len(self._replicas) + 1
+        token = token_urlsafe(32)
         self._cluster.release_locks(self._service.locks)
         streams = PodStreams(StandIn(site.operator.images), self._cluster.read)
         folder = site.folder / str(number)
@@ -133,7 +140,8 @@ class Deployment:
         return self._is_starting
 
     def _make_network(self) -> Network | None:
-        site, operator = self._site, self._site.operator
+        site = self._site
+        operator = self._site.operator
         if not (site.runtime and operator.surroundings) or site.runtime.has_host_network:
             return None
         stubs = Stubs(site.runtime, site.guard, site.folder, operator.directory, self._log)

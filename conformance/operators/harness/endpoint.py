@@ -92,7 +92,8 @@ class Endpoint:
         self.error: BaseException | None = None
         """What has gone wrong in a request, which uvicorn would only log."""
         self._on_call, self._application = on_call, Application(self, token, streams, warn)
-        self._listener, self._state = listener, ServerState()
+        self._listener = listener
+        self._state = ServerState()
         self._server: asyncio.Server | None = None
         self._unanswered: set[Call] = set()
         self.url = url_of(self._listener)
@@ -112,7 +113,8 @@ class Endpoint:
                 transport.abort()
         for stream in self.streams:
             stream.close()
-        self.calls, self.streams = [], []
+        self.calls = []
+        self.streams = []
 
     def abandon(self) -> None:
         """End the tasks of requests without a response. uvicorn accepts that once it knows that their connections are lost."""
@@ -133,7 +135,8 @@ class Endpoint:
 
     def events(self, number: int, watch: Stream, *, with_bookmark: bool = False) -> list[Event]:  # noqa: ARG002
         """The events that were sent since the last call."""
-        events, watch.sent = watch.sent, []
+        events = watch.sent
+        watch.sent = []
         return events
 
     async def _serve(self, scope: Mapping[str, Any], receive: Receive, send: Send) -> None:

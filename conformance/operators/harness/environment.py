@@ -43,7 +43,8 @@ class Launch(NamedTuple):
 
 def launch(operator: Operator, replica: int, folder: Path, host: Host, url: str, identity: Certificate, token: str) -> Launch:
     """Write the files of a replica into a new folder, which is its home."""
-    kubeconfig, certificates = folder / ".kube" / "config", folder / CERTIFICATES
+    kubeconfig = folder / ".kube" / "config"
+    certificates = folder / CERTIFICATES
     kubeconfig.parent.mkdir(parents=True)
     certificates.mkdir(parents=True)
     write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token, operator.namespace)

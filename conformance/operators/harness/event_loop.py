@@ -19,7 +19,8 @@ class _Selector(selectors.DefaultSelector):
         super().__init__()
         self.skipping = skipping
         self.waiter: asyncio.Future[None] | None = None
-        self.deadline, self.events = 0.0, 0
+        self.deadline = 0.0
+        self.events = 0
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
         """asyncio passes a timeout other than 0 only when no callback is ready."""

@@ -50,7 +50,8 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
         verb = point.verb.removesuffix("collection")
         when = f"in step {point.step}" if point.step else "during start-up"
         rest = f"{_target(point, kinds, 'request' if fault.kind in AT_REQUESTS else 'write')} {when}"
-        write, writes = f"{verb} {rest}", f"{verb}{'es' if verb == 'patch' else 's'} {rest}"
+        write = f"{verb} {rest}"
+        writes = f"{verb}{'es' if verb == 'patch' else 's'} {rest}"
     steps = f"step {fault.step}" if fault.span == 1 else f"steps {fault.step} to {fault.step + fault.span - 1}"
     changes = {0: "no change", 1: "only the first change"}.get(fault.changes, f"only the first {fault.changes} changes")
     moment = f"at rest {fault.rest} of the step" if fault.rest else "at the end of the step"
@@ -72,7 +73,8 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
 
 def _target(point: Point, kinds: Mapping[str, str], noun: str) -> str:
     resource, _, subresource = point.resource.partition("/")
-    kind, part = kinds.get(resource, resource), f"the {subresource} of " * bool(subresource)
+    kind = kinds.get(resource, resource)
+    part = f"the {subresource} of " * bool(subresource)
     if point.name == ANY_NAME:
         return f"{part}any {kind} ({noun} {point.number})"
     namespace, _, name = point.name.rpartition("/")
@@ -96,7 +98,8 @@ def find_common(runs: Sequence[Sequence[Point]]) -> Iterator[Point | None]:
 
 def second_faults(operator: Operator, record: Record) -> list[Fault]:
     """The faults that can follow the one of a test, also at the writes with which the operator has recovered."""
-    (first,), (position,) = record.test.faults, record.reached
+    (first,) = record.test.faults
+    (position,) = record.reached
     if position is None:
         return []
     points = [each.point for each in record.writes[position:] if each.point]
@@ -210,7 +213,8 @@ def _stale_restarts(steps: int, writes: Sequence[RecordedWrite], resource: str) 
     found: dict[tuple[int, int | None], Fault] = {}
     for step, changes, with_status in wanted:
         fault = Fault("stale-restart", step, resource=resource, changes=changes, with_status=with_status)
-        position, plain = stale_position(own, fault), fault._replace(with_status=False)
+        position = stale_position(own, fault)
+        plain = fault._replace(with_status=False)
         found.setdefault((step, position), plain if stale_position(own, plain) == position else fault)
     yield from found.values()
 

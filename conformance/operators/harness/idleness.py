@@ -10,7 +10,8 @@ from kubeproof.conformance.operators.harness.activity import probe
 from kubeproof.conformance.operators.harness.event_loop import EventLoop
 from kubeproof.conformance.operators.harness.replica import Replica
 
-PAUSE_MIN_S, PAUSE_MAX_S = 0.002, 0.02
+PAUSE_MIN_S = 0.002
+PAUSE_MAX_S = 0.02
 CONCURRENT_S = 0.5
 """The processor time after which a request is served although other threads still work, such as a compiler's."""
 BUSY_S = 30
@@ -25,7 +26,8 @@ class NeverIdle(Exception):
 
 async def until_idle(loop: EventLoop, replicas: Sequence[Replica]) -> None:
     """Return at a moment when all threads of the replicas sleep, and nothing is in transit. Raises NeverIdle."""
-    begun, used_at_first = loop.time(), None
+    begun = loop.time()
+    used_at_first = None
     while True:
         events = await loop.blocked()
         progress = _progress(replicas)

@@ -45,7 +45,8 @@ class InProcess:
         self._now = wall.read
         self.pids: set[int] = set()
         self.exit_code: int | None = None
-        self._identity, self._endpoint = identity, endpoint
+        self._identity = identity
+        self._endpoint = endpoint
         flags = [word.removeprefix(STALE_LISTS) for word in command if word.startswith(STALE_LISTS)]
         self._stale_lists = ",".join(flags).split(",")
         self._error = ""

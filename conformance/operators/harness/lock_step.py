@@ -56,7 +56,11 @@ class LockStep:
         """What replicas have done with held watches, in writes."""
         self.expects_stale_restart = False
         """Whether a replica is still to start with a cache from any earlier time."""
-        self._loop, self._cluster, self._service, self._log, self._inject = loop, cluster, service, log, inject
+        self._loop = loop
+        self._cluster = cluster
+        self._service = service
+        self._log = log
+        self._inject = inject
         self._requests = requests
         self._arrival: asyncio.Future[None] | None = None
         self._is_idle = False
@@ -96,7 +100,8 @@ class LockStep:
         while True:
             has_more = await self.drain()
             count = len(self._cluster.writes)
-            seen, is_active = count, False
+            seen = count
+            is_active = False
             for _ in turns or self._cluster.components.settle():
                 is_active = True
                 if len(self._cluster.writes) > seen and self.deliver() and not self.is_too_stale:
@@ -267,7 +272,8 @@ class LockStep:
 
     async def serve(self, replica: Replica, call: Call) -> None:
         """Serve a request of a replica, or let the fault at its point happen."""
-        request, silent_s = call.request, self.silence.unchanged_s
+        request = call.request
+        silent_s = self.silence.unchanged_s
         has_point = replica is self.leader and not self.silence.is_poll(request.method, request.path)
         if has_point and (index := self._requests.add(call)) is not None:
             await self._inject(replica, call, index)

@@ -36,10 +36,14 @@ class Log:
         """How long the operator was idle before each of its writes."""
         self.judged = 0
         """The number of writes that the judge has seen."""
-        self._cluster, self._judge, self._objects = cluster, judge, dict(cluster.objects)
+        self._cluster = cluster
+        self._judge = judge
+        self._objects = dict(cluster.objects)
         self._entries: list[tuple[int, Entry]] = []
         self._latest = deque[tuple[int, Entry]](maxlen=LINES_MAX)
-        self._count, self._lines, self._writes = 0, Counter[int](), Counter[int]()
+        self._count = 0
+        self._lines = Counter[int]()
+        self._writes = Counter[int]()
 
     @property
     def timeline(self) -> tuple[Entry, ...]:
@@ -50,7 +54,8 @@ class Log:
         self, kind: Literal["step", "fault", "process", "error", "log", "stub"], text: str, replica: Replica | int = 0
     ) -> None:
         """Add an entry."""
-        step, number = self._cluster.step, replica if isinstance(replica, int) else replica.number
+        step = self._cluster.step
+        number = replica if isinstance(replica, int) else replica.number
         self._count += 1
         is_line = kind in ("log", "error", "stub")
         self._lines[step] += is_line

@@ -17,8 +17,10 @@ from kubeproof.impl.apiserver.strategy import Object
 PORT = 53
 DOMAIN = "cluster.local"
 HEADER = struct.Struct("!2s5H")
-A, IN = 1, 1
-AUTHORITATIVE_RESPONSE, NO_SUCH_NAME = 0x8580, 3
+A = 1
+IN = 1
+AUTHORITATIVE_RESPONSE = 0x8580
+NO_SUCH_NAME = 3
 TO_QUESTION = 0xC000 | HEADER.size
 """A name that refers to the one in the question."""
 ANSWERS_MAX = 16
@@ -74,7 +76,8 @@ def _name_endpoint(pod: Object, service: str) -> str:
 
 def respond(query: bytes, resolve: Callable[[str], list[str]]) -> bytes:
     """Return the response to a query, or nothing to a malformed one. A name has only records of type A."""
-    labels, position = [], HEADER.size
+    labels = []
+    position = HEADER.size
     while position < len(query) and (length := query[position]):
         labels.append(query[position + 1 : position + 1 + length])
         position += 1 + length

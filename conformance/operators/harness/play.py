@@ -59,15 +59,21 @@ class Play:
     def __init__(
         self, loop: EventLoop, site: Site, cluster: Cluster, token: str, test: OperatorTest, judge: Judge | None
     ) -> None:
-        self._loop, self._steps, self._cluster, self._test, self._judge = loop, site.operator.steps, cluster, test, judge
-        self._log, self._points = Log(cluster, judge, site.operator.title), Points(test.faults)
+        self._loop = loop
+        self._steps = site.operator.steps
+        self._cluster = cluster
+        self._test = test
+        self._judge = judge
+        self._log = Log(cluster, judge, site.operator.title)
+        self._points = Points(test.faults)
         self._service = Service(cluster, self._points, token, lambda index: test.faults[index].kind not in NOT_APPLIED)
         self._requests = Requests(cluster, self._points, self._steps)
         self._lock_step = LockStep(loop, cluster, self._service, self._log, self._requests, self._inject, test.timer_s)
         self._lock_step.expects_stale_restart = any(each.kind == "stale-restart" for each in test.faults)
         self._deployment = Deployment(site, test, cluster, self._service, self._lock_step, self._log)
         self._states: list[State | None] = []
-        self._ending, self._listeners = Ending("completed", len(self._steps)), set[tuple[str, int]]()
+        self._ending = Ending("completed", len(self._steps))
+        self._listeners = set[tuple[str, int]]()
         self._late: list[LateWrite] = []
         self._frozen: list[Frozen] = []
         self._outage_until: float | None = None
@@ -232,11 +238,13 @@ class Play:
 
     async def _rest(self) -> None:
         """Go on until the operator is silent and the components are done, whatever the state is."""
-        lock_step, silence = self._lock_step, self._lock_step.silence
+        lock_step = self._lock_step
+        silence = self._lock_step.silence
         turns = None
         while True:
             await lock_step.work(turns)
-            turns, missing_s = None, max(silence.missing_s, self._cluster.rest_of_rollout_second())
+            turns = None
+            missing_s = max(silence.missing_s, self._cluster.rest_of_rollout_second())
             if (lock_step.leader.is_killed or lock_step.leader.is_paused) and not self._is_leaderless:
                 lock_step.staleness = 0
                 await self._deployment.start()
@@ -275,7 +283,8 @@ class Play:
 
     async def _converge(self) -> None:
         """Go on until the state is the expected one, or has not changed for as long as the test has patience. Raises Ended."""
-        judged, is_expected = None, None
+        judged = None
+        is_expected = None
         while True:
             await self._rest()
             step = self._cluster.step
@@ -296,7 +305,8 @@ class Play:
             await self._sleep(min(LOOK_S, patience_s - self._lock_step.silence.unchanged_s))
 
     async def _sleep(self, seconds: float) -> None:
-        silence, limit_s = self._lock_step.silence, RESTLESS_S + 3 * self._test.patience_s
+        silence = self._lock_step.silence
+        limit_s = RESTLESS_S + 3 * self._test.patience_s
         limit_s += BATCHES_MAX * self._test.timer_s
         if silence.in_step_s > limit_s and silence.unchanged_s < self._test.patience_s / 2 and self._cluster.writes:
             last = self._cluster.writes[-1]
@@ -383,7 +393,8 @@ class Play:
     async def _thaw(self, frozen: Frozen) -> None:
         """Let a frozen leader act on what it has missed, and end it."""
         self._frozen.remove(frozen)
-        replica, lagging = frozen.replica, frozen.fault.resource
+        replica = frozen.replica
+        lagging = frozen.fault.resource
         if replica.is_killed:
             return
         behind = f"; its watch of {lagging} lags" if lagging else ""
@@ -405,12 +416,14 @@ class Play:
 
     async def _take_unobserved(self, index: int) -> None:
         """Take steps of which the operator learns late, or only the outcome."""
-        fault, replica = self._reach(index), self._lock_step.leader
+        fault = self._reach(index)
+        replica = self._lock_step.leader
         if fault.kind == "down":
             self._is_down = True
             self._deployment.kill(replica)
         replica.held.add(fault.resource or ALL)
-        last, count = min(fault.step + fault.span - 1, len(self._steps)), len(self._cluster.writes)
+        last = min(fault.step + fault.span - 1, len(self._steps))
+        count = len(self._cluster.writes)
         while not (is_left := bool(await self._take())):
             await self._rest()
             if self._cluster.step == last or self._is_deleting(count):
@@ -464,7 +477,8 @@ class Play:
         self._deployment.kill(self._lock_step.leader)
         self._reach(index)
         replica = await self._deployment.start()
-        replica.stale, self._service.has_listed_stale = {fault.resource: self._cluster.versions[position] - 1}, False
+        replica.stale = {fault.resource: self._cluster.versions[position] - 1}
+        self._service.has_listed_stale = False
         replica.observed = position
         self._cluster.rules.note_unacknowledged()
         self._lagging.append((replica, fault))

@@ -66,9 +66,13 @@ class ProcessTree:
         self, started: Launch, directory: str | None, host: Host, guarded: Guard, on_line: Callable[[str], None]
     ) -> None:
         self.host = host
-        self._guard, self._marker, self._on_line = guarded, started.environment[guard.MARKER], on_line
-        self._others, self._newest_pids = set(psutil.pids()), deque[int](maxlen=4)
-        self._partial, self._last = b"", deque[str](maxlen=200)
+        self._guard = guarded
+        self._marker = started.environment[guard.MARKER]
+        self._on_line = on_line
+        self._others = set(psutil.pids())
+        self._newest_pids = deque[int](maxlen=4)
+        self._partial = b""
+        self._last = deque[str](maxlen=200)
         self._crash: list[str] = []
         """The first line of a crash in Go. The stacks of all goroutines may follow it, which are more than is kept."""
         readable, writable = os.pipe()
@@ -81,7 +85,8 @@ class ProcessTree:
             os.close(writable)
         self.pids = {self._process.pid}
         guarded.tell(self._process.pid)
-        self._output, self._loop = os.fdopen(readable, "rb", buffering=0), asyncio.get_running_loop()
+        self._output = os.fdopen(readable, "rb", buffering=0)
+        self._loop = asyncio.get_running_loop()
         os.set_blocking(self._output.fileno(), False)
         self._loop.add_reader(self._output, self._read)
 

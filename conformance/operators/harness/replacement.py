@@ -14,8 +14,12 @@ from kubeproof.impl.apiserver.cel.values import EvaluationError
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 from kubeproof.impl.controllers import DEFAULT, Options
 
-NODE_LIFECYCLE, TAINT_EVICTION, CRON_JOBS = "node-lifecycle-controller", "taint-eviction-controller", "cronjob-controller"
-GRACE, PERIOD, RATE = "--node-monitor-grace-period", "--node-monitor-period", "--node-eviction-rate"
+NODE_LIFECYCLE = "node-lifecycle-controller"
+TAINT_EVICTION = "taint-eviction-controller"
+CRON_JOBS = "cronjob-controller"
+GRACE = "--node-monitor-grace-period"
+PERIOD = "--node-monitor-period"
+RATE = "--node-eviction-rate"
 
 
 class Replacement:

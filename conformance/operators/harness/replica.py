@@ -78,7 +78,8 @@ class Replica:
 
     def pause(self) -> None:
         """Stop all its processes, as a frozen machine does."""
-        self.is_paused, self.held = True, {ALL}
+        self.is_paused = True
+        self.held = {ALL}
         self.process.signal(signal.SIGSTOP)
 
     def resume(self) -> None:

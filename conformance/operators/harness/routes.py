@@ -47,7 +47,8 @@ def route_cluster(stubs: Sequence[Stub], objects: Mapping[Key, Object]) -> dict[
 
 
 def _route_service(routes: dict[Address, Target], stubs: Sequence[Stub], service: Object, objects: Mapping[Key, Object]) -> None:
-    address, pods = service["spec"].get("clusterIP"), find_endpoints(service, objects)
+    address = service["spec"].get("clusterIP")
+    pods = find_endpoints(service, objects)
     if address == "None":  # Its name has the addresses of its pods.
         for stub in stubs:
             for pod in pods:

@@ -34,7 +34,8 @@ class Harness:
     """Runs the tests of an operator, one at a time. Raises InvalidInput if it has to apply the setup, and that is rejected."""
 
     def __init__(self, operator: Operator, prepared: Prepared | None = None) -> None:
-        self._operator, self._prepared = operator, prepared or prepare(operator)
+        self._operator = operator
+        self._prepared = prepared or prepare(operator)
         self._identity = self._prepared.identity
         self._lost: tuple[str, ...] = ()
         """What the operator lacks, if it gets no pod."""
@@ -55,7 +56,8 @@ class Harness:
         Raises InvalidInput if the command cannot be executed.
         """
         operator = self._operator._replace(command=command or self._operator.command)
-        begun, prepared = time.process_time(), self._prepared
+        begun = time.process_time()
+        prepared = self._prepared
         cluster = Cluster(operator, prepared.snapshot, self._identity.certificate.decode(), test.order, test.seed)
         cluster.converge()
         loop = EventLoop(cluster.wall if operator.command[0] == REFERENCE else None)

@@ -52,7 +52,9 @@ class _LeaderChanged(ApiError, StoreError):
     def __init__(self) -> None:
         Exception.__init__(self, self.text)
         self.code, self.reason, self.message = 500, "InternalError", self.text
-        self.continue_, self.retry_after, self.details = "", 0, {}
+        self.continue_ = ""
+        self.retry_after = 0
+        self.details = {}
 
 
 class Server(ReportingServer):

@@ -42,7 +42,10 @@ class Service:
     """`token` is that of the service account, or "". `is_applied` tells by its index whether a fault lets its write happen."""
 
     def __init__(self, cluster: Cluster, points: Points, token: str, is_applied: Callable[[int], bool]) -> None:
-        self._cluster, self._points, self._token, self._is_applied = cluster, points, token, is_applied
+        self._cluster = cluster
+        self._points = points
+        self._token = token
+        self._is_applied = is_applied
         self.locks: set[Key] = set()
         """Those of the operator's leader election: the ones that it has taken before the first step."""
         self.denied: dict[Denied, None] = {}
@@ -93,7 +96,8 @@ class Service:
         return request._replace(query={**request.query, **exact})
 
     def _stream(self, replica: Replica, call: Call, number: int, watch: Watch) -> Stream:
-        stream, since = Stream(number, watch, call.resource), call.request.query.get("resourceVersion", "")
+        stream = Stream(number, watch, call.resource)
+        since = call.request.query.get("resourceVersion", "")
         if since.isdecimal() and 0 < int(since) < replica.compacted and not call.request.is_set("sendInitialEvents"):
             stream.send(TOO_OLD)
             stream.close()
@@ -124,7 +128,8 @@ class Service:
         return True
 
     def _name_controller(self, call: Call) -> str:
-        replacement, user_agent = self._cluster.replacement, call.request.headers.get("user-agent", "")
+        replacement = self._cluster.replacement
+        user_agent = call.request.headers.get("user-agent", "")
         return replacement.name_actor(user_agent) if replacement.names else actor_of(user_agent)
 
     def _completed(self, replica: Replica, call: Call, outcome: Outcome, write: RecordedWrite) -> RecordedWrite:

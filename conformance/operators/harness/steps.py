@@ -106,7 +106,9 @@ def _patch(step: Step, path: str, subresource: str) -> Request:
 def _pod(selection: Object, cluster: Cluster) -> Object:
     """The oldest pod with a name or labels. Generated names have another order in each test."""
     metadata = selection.get("metadata") or {}
-    namespace, name, labels = metadata.get("namespace") or "default", metadata.get("name"), metadata.get("labels") or {}
+    namespace = metadata.get("namespace") or "default"
+    name = metadata.get("name")
+    labels = metadata.get("labels") or {}
     created = [each.key for each in cluster.writes if each.old is None]
     age = {key: index for index, key in enumerate(created)}
     found = [
@@ -122,7 +124,8 @@ def _pod(selection: Object, cluster: Cluster) -> Object:
 
 
 def _evict(pod: Object) -> Request:
-    namespace, name = pod["metadata"]["namespace"], pod["metadata"]["name"]
+    namespace = pod["metadata"]["namespace"]
+    name = pod["metadata"]["name"]
     eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"namespace": namespace, "name": name}}
     return create(f"{PODS.path(namespace, name)}/eviction", eviction)
 

@@ -28,7 +28,9 @@ class OperatorWebhooks(WebhookClient):
     def __init__(self, cluster: Cluster, leader: Callable[[], Replica], warn: Callable[[str], None]) -> None:
         self._urls: dict[str, str] = {}
         super().__init__(Destinations(self._urls), self._resolved, self._dialled)
-        self._cluster, self._leader, self._warn = cluster, leader, warn
+        self._cluster = cluster
+        self._leader = leader
+        self._warn = warn
         self._port: int | None = None
         """The last one on which a replica has served webhooks."""
         self.calls = 0

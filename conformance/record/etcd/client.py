@@ -31,7 +31,10 @@ import grpc
 JSON = dict[str, Any]
 
 REQUEST_S = 10.0
-DEADLINE_EXCEEDED, PERMISSION_DENIED, UNAVAILABLE, UNAUTHENTICATED = 4, 7, 14, 16
+DEADLINE_EXCEEDED = 4
+PERMISSION_DENIED = 7
+UNAVAILABLE = 14
+UNAUTHENTICATED = 16
 OVERLOADED = "etcdserver: too many requests", "etcdserver: mvcc: database space exceeded"
 NO_AUTHENTICATION = "etcdserver: authentication is not enabled"
 OPTIONS = {
@@ -126,12 +129,14 @@ class Client:
     """A connection to HOST:PORT, which threads may share. It is opened again when it breaks."""
 
     def __init__(self, address: str, limit_s: float = REQUEST_S, tls: Tls | None = None, user: User | None = None) -> None:
-        target, options = f"dns:///{address}", [*OPTIONS.items()]
+        target = f"dns:///{address}"
+        options = [*OPTIONS.items()]
         if tls is None:
             self._channel = grpc.insecure_channel(target, options)
         else:
             self._channel = grpc.secure_channel(target, grpc.ssl_channel_credentials(*tls), options)
-        self._limit_s, self._user = limit_s, user
+        self._limit_s = limit_s
+        self._user = user
         self._metadata: tuple[tuple[str, str], ...] = ()
 
     def __enter__(self) -> Client:
@@ -193,9 +198,11 @@ class Client:
     def _call(self, request: Any, metadata: tuple[tuple[str, str], ...]) -> Any:
         method, response = METHODS[type(request)]
         if isinstance(request, store.LeaseKeepAliveRequest):  # its method is a stream, here of one request and one response
-            kind, argument = self._channel.stream_unary, iter([request])
+            kind = self._channel.stream_unary
+            argument = iter([request])
         else:
-            kind, argument = self._channel.unary_unary, request
+            kind = self._channel.unary_unary
+            argument = request
         try:
             return kind(f"/etcdserverpb.{method}", encode, partial(decode, response))(argument, self._limit_s, metadata)
         except grpc.RpcError as error:

@@ -44,8 +44,11 @@ class Differential:
     def __init__(self, member: Member, client: Client, stream: Stream, replay: Replay) -> None:
         self.died = False
         self.arrived: list[WatchResponse] = []
-        self._member, self._client, self._stream = member, client, stream
-        self._replay, self._watched = replay, WatchedStream(replay.server)
+        self._member = member
+        self._client = client
+        self._stream = stream
+        self._replay = replay
+        self._watched = WatchedStream(replay.server)
         self._step = Step(0, 0, "")
 
     def take(self, op: str, req: JSON) -> JSON:

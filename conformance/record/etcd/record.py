@@ -97,7 +97,8 @@ def _all_done(threads: list[Future[None]]) -> bool:
 
 def _client(cluster: Cluster, plan: Plan, number: int, log: Log, stop: Flag) -> None:
     """Send one request after the other, to one member until it does not answer."""
-    actor, place = f"client-{number}", number
+    actor = f"client-{number}"
+    place = number
     traffic = Traffic(plan.seed, number)
     count = plan.operations // plan.clients + (number < plan.operations % plan.clients)
     with ExitStack() as closing:
@@ -141,7 +142,9 @@ class Watcher:
 
     def __init__(self, number: int, member: Member, log: Log, stop: Flag) -> None:
         self.next_revision = 1
-        self._member, self._log, self._stop = member, log, stop
+        self._member = member
+        self._log = log
+        self._stop = stop
         self._actor = f"watcher-{number}"
 
     def run(self) -> None:

@@ -25,7 +25,8 @@ EVERY_KEY = {"key": "\0", "range_end": "\0"}
 DIE_S = 5.0
 IN_STEP_S = 0.3
 """Time enough for watches to be canceled and to catch up: the server looks at them every 100 ms."""
-SERVES, DIES_AGAIN = "serves", "dies again"
+SERVES = "serves"
+DIES_AGAIN = "dies again"
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,7 +190,8 @@ class _Watch:
     """A stream: `does` sends a request and returns all responses that it causes."""
 
     def __init__(self, stream: Stream, recorder: _Recorder) -> None:
-        self._stream, self._recorder = stream, recorder
+        self._stream = stream
+        self._recorder = recorder
 
     def does(self, req: JSON) -> list[JSON]:
         self._recorder.write("watch_request", "watcher-m1", member="m1", req=req)

@@ -31,7 +31,8 @@ class Requests:
     """The requests of one client. `learn` takes each answer."""
 
     def __init__(self, prefix: str, seed: int, client: int) -> None:
-        self._prefix, self._client = prefix, client
+        self._prefix = prefix
+        self._client = client
         self._random = Random(f"{seed}/{client}")
         self._known: dict[str, int] = {}
         """The last revision of each key that the client has seen; 0 if the key was absent."""
@@ -102,7 +103,8 @@ def record_endpoint(url: str, plan: Plan, file: BinaryIO, security: Security) ->
 
 
 def _client(endpoint: Client, plan: Plan, prefix: str, number: int, log: Log) -> None:
-    actor, requests = f"client-{number}", Requests(prefix, plan.seed, number)
+    actor = f"client-{number}"
+    requests = Requests(prefix, plan.seed, number)
     for _ in range(plan.operations // plan.clients + (number < plan.operations % plan.clients)):
         op, req = requests.next()
         log.write("invoke", actor, member=MEMBER, op=op, req=req)
@@ -118,7 +120,10 @@ class Watcher:
     """Watches the prefix, and begins again after the last change when the watch ends."""
 
     def __init__(self, endpoint: Client, log: Log, prefix: str, revision: int) -> None:
-        self._endpoint, self._log, self._prefix, self._next = endpoint, log, prefix, revision
+        self._endpoint = endpoint
+        self._log = log
+        self._prefix = prefix
+        self._next = revision
         self._stopped = Flag()
 
     def run(self) -> None:

@@ -6,7 +6,9 @@ from kubeproof.conformance.record.etcd.client import JSON
 from kubeproof.conformance.record.etcd.traffic import END, Asked, OddTraffic
 from kubeproof.impl.store.requests import WatchResponse
 
-CREATE, CANCEL, PROGRESS = "create", "cancel", "progress"
+CREATE = "create"
+CANCEL = "cancel"
+PROGRESS = "progress"
 MOST = 8
 """The greatest number of watches at a time."""
 EVERYTHING: JSON = {"key": "\0", "range_end": END, "start_revision": 1, "prev_kv": True}
@@ -42,11 +44,13 @@ class OddWatches:
             self._ids.remove(response.watch_id)
 
     def _cancel(self) -> JSON:
-        chance, choice = self._traffic.chance, self._traffic.random.choice
+        chance = self._traffic.chance
+        choice = self._traffic.random.choice
         return {"watch_id": choice(self._ids) if self._ids and not chance(5) else 999}
 
     def _create(self) -> JSON:
-        chance, choice = self._traffic.chance, self._traffic.random.choice
+        chance = self._traffic.chance
+        choice = self._traffic.random.choice
         req = self._traffic.span()
         if chance(50):
             req["start_revision"] = self._start()
@@ -60,7 +64,8 @@ class OddWatches:
         return req
 
     def _start(self) -> int:
-        revision, random = self._traffic.revision, self._traffic.random
+        revision = self._traffic.revision
+        random = self._traffic.random
         return random.choice(
             (1, revision, revision + 1, revision + random.randrange(2, 9), self._traffic.past(), self._traffic.past())
         )

@@ -42,7 +42,8 @@ class Client:
     """Sends one request after the other. `read` is called with the text of each body."""
 
     def __init__(self, access: Access, read: Callable[[str], str] = str) -> None:
-        self._access, self._read = access, read
+        self._access = access
+        self._read = read
         self._settings = access.settings()
         self._pools = _pools(self._settings)
         self._response: BaseHTTPResponse | None = None
@@ -166,7 +167,9 @@ class Watch(Thread):
     def __init__(self, client: Client, response: BaseHTTPResponse, read: Callable[[str], str]) -> None:
         super().__init__(daemon=True)
         self.code = response.status
-        self._client, self._response, self._read = client, response, read
+        self._client = client
+        self._response = response
+        self._read = read
         self._events: list[Any] = []
         self._last = time.monotonic()
         self.start()

@@ -44,7 +44,9 @@ class Access:
     """A server by the name of its context. Its settings are loaded again when the credentials have expired or were rejected."""
 
     def __init__(self, name: str, source: str, load: Callable[[], Settings]) -> None:
-        self.name, self._source, self._load = name, source, load
+        self.name = name
+        self._source = source
+        self._load = load
         self._lock = Lock()  # all streams are rejected at once, and a plugin may ask the user to log in
         with _reported(source):
             self._settings = load()

@@ -90,7 +90,8 @@ class Numbering:
 
     def _note_name(self, metadata: Object) -> None:
         """Note a name that the server has made of `generateName`."""
-        prefix, name = str(metadata.get("generateName") or "")[:PREFIX_MAX], str(metadata.get("name") or "")
+        prefix = str(metadata.get("generateName") or "")[:PREFIX_MAX]
+        name = str(metadata.get("name") or "")
         if prefix and name not in self._names and re.fullmatch(f"{re.escape(prefix)}[{GENERATED}]{{5}}", name):
             self._names[name] = prefix + self._number("suffix", name.removeprefix(prefix))
 

@@ -42,7 +42,8 @@ class Recorded(NamedTuple):
 
 def record(kubeconfig: str, path: str, out: str, context: str | None = None) -> Recorded:
     """Write the answers of the server that a kubeconfig names to the file `out`. Raises InvalidInput."""
-    story, access = read_story(path), read_kubeconfig(kubeconfig, context)
+    story = read_story(path)
+    access = read_kubeconfig(kubeconfig, context)
     name = "".join(SystemRandom().choices(LETTERS, k=len(story.namespace)))  # as long, for what depends on lengths
     try:
         with ended_by_signals(), open_output(out) as file:
@@ -65,7 +66,9 @@ class Player:
 
     def __init__(self, access: Access, namespace: str, name: str) -> None:
         self.client = Client(access, lambda text: text.replace(name, namespace))
-        self._server, self._namespace, self._name = access.url, namespace, name
+        self._server = access.url
+        self._namespace = namespace
+        self._name = name
         self.answers: dict[int, Answer] = {}
         self._cleanup = Cleanup(Client(access))
         self._watches: dict[str, Watch] = {}
@@ -93,13 +96,15 @@ class Player:
             raise InvalidInput(self._server, None, f"could not delete {', '.join(left)}")
 
     def _send(self, line: Line, path: str, headers: dict[str, str], body: Any) -> Answer:
-        method, text = line.step.method, "" if body is None else body if isinstance(body, str) else json.dumps(body)
+        method = line.step.method
+        text = "" if body is None else body if isinstance(body, str) else json.dumps(body)
         headers = {"Accept": JSON} | ({"Content-Type": JSON} if text else {}) | headers
         if method not in ("GET", "HEAD") and self._namespace not in f"{path} {text}":
             path += f"{'&' if '?' in path else '?'}dryRun=All"  # it is about an object of somebody else
         if FROM_CACHE.search(path):
             time.sleep(CATCH_UP_S)
-        path, text = path.replace(self._namespace, self._name), text.replace(self._namespace, self._name)
+        path = path.replace(self._namespace, self._name)
+        text = text.replace(self._namespace, self._name)
         if line.step.open_:
             watch = self._watches[line.step.open_] = self.client.watch(path, headers)
             return Answer(watch.code)

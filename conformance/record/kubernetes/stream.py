@@ -20,7 +20,9 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.logs.objects import version_of
 from kubeproof.conformance.systems.kubernetes.logs.reduction import reduced
 
-FORBIDDEN, NOT_FOUND, GONE = 403, 404, 410
+FORBIDDEN = 403
+NOT_FOUND = 404
+GONE = 410
 ACCEPT = {"Accept": "application/json"}
 PAGE = 500
 """The objects that are asked for at a time, as by kubectl."""
@@ -66,7 +68,8 @@ class Rejected(Exception):
 
     def __init__(self, status: _Status) -> None:
         super().__init__(f"status {status.code}{': ' * bool(status.message)}{status.message[:500]}")
-        self.code, self.wait_s = status.code, (status.details or _Details()).retry_after_seconds
+        self.code = status.code
+        self.wait_s = (status.details or _Details()).retry_after_seconds
 
 
 def require_success(response: BaseHTTPResponse) -> None:
@@ -88,8 +91,11 @@ class Stream:
 
     def __init__(self, client: Client, path: str, write: Write, *, all_fields: bool) -> None:
         self.problem: Rejected | InvalidInput | None = None
-        self.verb, self.has_listed = "list", False
-        self._client, self._path, self._write = client, path, write
+        self.verb = "list"
+        self.has_listed = False
+        self._client = client
+        self._path = path
+        self._write = write
         self._all_fields = all_fields
         self._marks = {} if all_fields else {"reduced": True}
         self._stopped = Event()
@@ -140,7 +146,8 @@ class Stream:
     def _list_page(self) -> None:
         self.verb = "list"
         if not self._continue:
-            self._begun, self._pages = now(), 0
+            self._begun = now()
+            self._pages = 0
         query = {"limit": PAGE} | ({"continue": self._continue} if self._continue else {})
         with self._client.request("GET", f"{self._path}?{urlencode(query)}", ACCEPT) as response:
             require_success(response)
@@ -154,13 +161,15 @@ class Stream:
                     size = 0
                 lines[-1].append(msgspec.Raw(msgspec.json.encode(self._kept(msgspec.json.decode(item, type=Object)))))
                 size += len(lines[-1][-1])
-        self._continue, self.problem = page.metadata.continue_ or "", None
+        self._continue = page.metadata.continue_ or ""
+        self.problem = None
         for items in lines:
             self._pages += 1
             place = {"page": self._pages, "more": bool(self._continue) or items is not lines[-1]}
             self._write("LIST", {"t0": self._begun, "resourceVersion": version, **place, **self._marks, "items": items})
         if not self._continue:
-            self._version, self.has_listed = version, True
+            self._version = version
+            self.has_listed = True
 
     def _watch(self, end: float | None) -> None:
         self.verb = "watch"
@@ -172,7 +181,8 @@ class Stream:
             if self._stopped.is_set():  # there was no response to interrupt yet
                 return
             self._watches += 1
-            self._has_watched, self.problem = True, None
+            self._has_watched = True
+            self.problem = None
             self._write("WATCH", {"watch": self._watches, "resourceVersion": self._version})
             for line in lines_of(response):
                 if line.strip():

@@ -178,7 +178,8 @@ class _Log:
     """The file of one server, to which all of its streams write."""
 
     def __init__(self, server: str, folder: str) -> None:
-        self.lines, self._server = 0, server
+        self.lines = 0
+        self._server = server
         self._file: FileIO = open_named("--out", str(Path(folder) / f"watch-{server}.ndjson"))
         self._lock = Lock()
         with suppress(OSError):  # not all file systems have modes

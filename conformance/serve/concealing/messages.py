@@ -60,7 +60,9 @@ def _conceal_term(values: Values, term: re.Match[str]) -> str:
 
 def _conceal_body(values: Values, request: Request) -> tuple[bytes, str]:
     """Return the body and its media type. Protobuf with a value to hide becomes JSON, which the server reads alike."""
-    body, media_type, kind = request.body, content_type(request), find_kind(request.path)
+    body = request.body
+    media_type = content_type(request)
+    kind = find_kind(request.path)
     is_secret = kind == "Secret"
     if not body.strip():
         return body, media_type

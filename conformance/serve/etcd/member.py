@@ -29,8 +29,10 @@ class RunningMember:
 
     def __init__(self, options: MemberOptions, url: str, now_ms: Callable[[], int], panicked: Callable[[str], None]) -> None:
         """Start a new cluster, whose member is ready at once."""
-        self.is_stopped, self.has_leader = False, True
-        self._now_ms, self._panicked = now_ms, panicked
+        self.is_stopped = False
+        self.has_leader = True
+        self._now_ms = now_ms
+        self._panicked = panicked
         self._member = member = Member(1, options, Disk(), draw_election_timeout=lambda ticks: ticks)
         member.bootstrap([ClusterMember(member.id, "", (url,))])
         member.settle(now_ms())
@@ -67,7 +69,8 @@ class RunningMember:
 
     def tick(self) -> None:
         """Do what is due as time passes."""
-        now_ms, hub = self._now_ms(), self._member.server.kv.watches
+        now_ms = self._now_ms()
+        hub = self._member.server.kv.watches
         with self._alive():
             self._member.tick(now_ms)
             hub.retry_victims()
@@ -109,8 +112,12 @@ class Stream:
     def __init__(
         self, hub: WatchHub, id_: int, alive: Callable[[], AbstractContextManager[None]], forget: Callable[[int], object]
     ) -> None:
-        self.changed, self.has_ended = asyncio.Event(), False
-        self._hub, self._id, self._alive, self._forget = hub, id_, alive, forget
+        self.changed = asyncio.Event()
+        self.has_ended = False
+        self._hub = hub
+        self._id = id_
+        self._alive = alive
+        self._forget = forget
         hub.open_stream(id_)
 
     def request(self, request: WatchRequest) -> None:

@@ -59,7 +59,9 @@ class SimulatedMember:
     """Answers the clients of one member (service.py, Member)."""
 
     def __init__(self, member: EtcdProcess, port: StorePort, changed: Callable[[], None]) -> None:
-        self._member, self._port, self._changed = member, port, changed
+        self._member = member
+        self._port = port
+        self._changed = changed
 
     async def ask(self, request: Request) -> Response | StoreError:
         """Answer a request."""
@@ -104,7 +106,8 @@ class Stream:
 
     def take(self) -> tuple[WatchResponse, ...]:
         """The responses that have come."""
-        responses, self._stream.responses = self._stream.responses, []
+        responses = self._stream.responses
+        self._stream.responses = []
         return tuple(responses)
 
     def close(self) -> None:

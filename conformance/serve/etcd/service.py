@@ -80,7 +80,9 @@ class Service:
     """Answers the clients of a member, whose name is for the Run."""
 
     def __init__(self, name: str, member: Member, recording: Recording) -> None:
-        self._name, self._member, self._recording = name, member, recording
+        self._name = name
+        self._member = member
+        self._recording = recording
 
     def handlers(self) -> tuple[grpc.GenericRpcHandler, ...]:
         """The services as gRPC wants them."""
@@ -100,7 +102,8 @@ class Service:
 
     async def _answer(self, request: Any, context: grpc.aio.ServicerContext) -> Any:
         """Answer a request. An error ends the call."""
-        client, answer = self._recording.invoke(self._name, request), None
+        client = self._recording.invoke(self._name, request)
+        answer = None
         try:
             answer = await self._member.ask(request)
         finally:
@@ -121,7 +124,8 @@ class Service:
     async def _watch(self, requests: AsyncIterator[Any], context: grpc.aio.ServicerContext) -> AsyncIterator[Any]:
         """Send the responses of a stream until its client ends it. Those of a slow client wait."""
         wants_leader = LEADER_WANTED in (context.invocation_metadata() or ())
-        stream, recorded = self._member.open_stream(), self._recording.stream(self._name)
+        stream = self._member.open_stream()
+        recorded = self._recording.stream(self._name)
         reading = asyncio.ensure_future(_read(stream, requests, recorded))
         reading.add_done_callback(lambda _: stream.changed.set())
         try:

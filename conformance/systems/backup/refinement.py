@@ -96,7 +96,8 @@ class Map:
 
     def map(self, state: Cluster) -> Known:
         """The facts about the store, its backup and the clients."""
-        known, server = Known(), state.server
+        known = Known()
+        server = state.server
         self._written(known, spec.record, written(server.written, server.compact_revision, state.made))
         known.assign(spec.current_revision, (), server.revision)
         known.assign(spec.compact_revision, (), max(server.compact_revision, REVISION_0))
@@ -108,7 +109,9 @@ class Map:
 
     def _saved(self, known: Known, saved: Saved | None) -> None:
         """The facts about the backup. A missing one is mapped to a backup of the empty store."""
-        revision, compacted, records = REVISION_0, REVISION_0, {}
+        revision = REVISION_0
+        compacted = REVISION_0
+        records = {}
         if saved is not None:
             revision, compacted = revisions(saved.snapshot.content)
             records = dict(written(saved.snapshot.content, compacted, saved.made))
@@ -184,7 +187,8 @@ def proposed(before: Cluster, name: str, after: Cluster) -> Iterator[Proposal]:
 
 def _of_client(before: Cluster, name: str, after: Cluster, number: int) -> Iterator[Proposal]:
     """The action of a client's event. A watch that is canceled at once has no action yet: the client learns of it later."""
-    is_, was = after.clients[number], before.clients[number]
+    is_ = after.clients[number]
+    was = before.clients[number]
     behind = {"w": number, "r": was.position + 1}
     if name == LIST:
         yield "list_all", {"w": number}

@@ -55,7 +55,9 @@ def failures(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Iterator[F
 
     A slow API server responds within the timeout of the control plane's clients, half of a renew deadline, and then not at all.
     """
-    cycle, taken, stopped = Span(ZERO, options.retry_period), takeover(options), cut_off(options)
+    cycle = Span(ZERO, options.retry_period)
+    taken = takeover(options)
+    stopped = cut_off(options)
     delay = Fraction(options.renew_deadline, 2)
     yield _failure("crash", cycle, taken, clock_ratio)._replace(together=None)
     yield Failure("release", Span(ZERO, _longest_sleep(options) * clock_ratio), None)
@@ -77,7 +79,8 @@ def takeover(options: Timing) -> Span:
     At worst a candidate sleeps twice: until it observes that renewal, and from an attempt just before the expiry to the next.
     """
     lease = Fraction(floor(options.lease_duration))  # leaseDurationSeconds
-    retry, sleep = options.retry_period, _longest_sleep(options)
+    retry = options.retry_period
+    sleep = _longest_sleep(options)
     # Candidates compare records as JSON, whose times have whole seconds: further renewals in the same second are not observed.
     unobserved = _periods_before(Fraction(1), retry) * retry
     return Span(max(lease, retry) - unobserved, sleep + (lease + sleep if lease > retry else sleep))

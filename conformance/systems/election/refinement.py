@@ -219,7 +219,8 @@ def leaves_out(model: Model) -> list[str]:
         return [f"a duration over {BY_TICKS_MAX} ticks"]
     if not isinstance(model.system, Election):
         return ["other systems than election"]
-    first, options = model.system.candidates[0], model.system.candidates[0].elector.options
+    first = model.system.candidates[0]
+    options = model.system.candidates[0].elector.options
     unknown = {
         "latency without request_timeout": first.latency and not options.request_timeout,
         "lease_recovery without write_gate": options.recovery and not options.write_gate,
@@ -231,7 +232,8 @@ def leaves_out(model: Model) -> list[str]:
 def world(model: Model, system: Election) -> World:
     """Candidates, versions, and passages of time; durations in ticks."""
     options = {each.elector.identity: each.elector.options for each in system.candidates}
-    common, slow_clocks = system.candidates[0].elector.options, system.candidates[0].slow_clocks
+    common = system.candidates[0].elector.options
+    slow_clocks = system.candidates[0].slow_clocks
     passages = list(dict.fromkeys(chain.from_iterable(map(passages_of, model.joint_events))))
     clocks = {(passage, who): clock for passage in passages for who, clock in zip(options, passage, strict=True)}
     return World(
@@ -281,7 +283,8 @@ def show(mapped: Map, component: int, state: Local) -> Part:
         return Part(mapped.lease(state.stored.resource_version))
     known = Known()
     if isinstance(state, Candidate):
-        who, phase = (IDENTITIES[component],), state.elector.phase
+        who = (IDENTITIES[component],)
+        phase = state.elector.phase
         known.set(spec.runs, who, phase not in AT_REST and not state.paused)
         known.set(spec.was_paused, who, state.paused)
         for leading in LEADING.values():
@@ -304,7 +307,9 @@ class Map:
     """The map of steps. States are mapped once, as many steps have them in common."""
 
     def __init__(self, world: World, options: Mapping[str, Options], relative: bool) -> None:
-        self.world, self.options, self.relative = world, options, relative
+        self.world = world
+        self.options = options
+        self.relative = relative
         self._alike: Alike[Known] = Alike()
         self._candidates = {who: self._alike.once(partial(known_of, who, each)) for who, each in options.items()}
         self._named = Once(named)
@@ -325,7 +330,8 @@ class Map:
     def abstract(self, taken: Transition) -> Abstract:
         """The step as the specification sees it."""
         component, before, happens, taken_step = taken
-        after, sends = taken_step.state, taken_step.sends
+        after = taken_step.state
+        sends = taken_step.sends
         cause = happens.body if isinstance(happens, Message) else happens
         if isinstance(before, Candidate) and isinstance(after, Candidate):
             assert isinstance(cause, Event | Written | Answer)
@@ -344,7 +350,8 @@ class Map:
 
     def step(self, who: str, before: Candidate, cause: Event | Written | Answer, after: Candidate) -> Step:
         """A candidate's step, with names for what it knows before and afterwards."""
-        seen, heard = self._named(before), None
+        seen = self._named(before)
+        heard = None
         if isinstance(cause, Answer) and after.answer is None:
             heard = Heard(cause, cause.resource_version)
         elif isinstance(cause, Event) and cause.name == ANSWER.name:
@@ -356,9 +363,13 @@ class Map:
         """The state afterwards, in the names of the state before. What is stale looks alike as soon as it is taken."""
         settled = heard is not None and self.relative and heard.version == versions.OTHER_STALE
         names: dict[int | None, int] = {versions.STALE: versions.OTHER_STALE} if settled else {}
-        observed, answered, in_flight = names.get(after.observed, after.observed), after.answered, after.in_flight
+        observed = names.get(after.observed, after.observed)
+        answered = after.answered
+        in_flight = after.in_flight
         if isinstance(cause, Written):
-            observed, answered, in_flight = before.observed, before.answered, before.in_flight
+            observed = before.observed
+            answered = before.answered
+            in_flight = before.in_flight
         elif heard is not None or in_flight != before.in_flight or _gives_up(cause):
             in_flight = tuple(each._replace(over=names.get(each.over, each.over), new=True) for each in in_flight)
         late = after.late
@@ -369,7 +380,8 @@ class Map:
         return after if renamed[1:] == after[1:] else renamed
 
     def _of_candidate(self, step: Step, sends: Iterable[Message]) -> Abstract:
-        before, after = step.before, step.after
+        before = step.before
+        after = step.after
         arrived = facts(step.cause, step.cause.resource_version, before.in_flight) if isinstance(step.cause, Answer) else ()
         candidate = self._candidates[step.who]
         return _abstract(
@@ -383,7 +395,9 @@ class Map:
 
     def _calls(self, step: Step) -> Iterator[Proposal]:
         """The actions that a candidate's step may be, in their order."""
-        before, after, event = step.before, step.after, step.event
+        before = step.before
+        after = step.after
+        event = step.event
         if event == SIGNALS[Signal.START].name:
             yield "elector_start", {}
         if event == PAUSE.name:
@@ -415,7 +429,8 @@ class Map:
     def _passage(self, step: Step) -> Passage:
         """One of the passages in which the candidate's clock does what it does."""
         assert isinstance(step.cause, Event)
-        clock, component = clock_of(step.before.state, step.cause), IDENTITIES.index(step.who)
+        clock = clock_of(step.before.state, step.cause)
+        component = IDENTITIES.index(step.who)
         return next(each for each in self.world.universes[spec.Passage] if each[component] is clock)
 
     # ---- the Lease, and the resource
@@ -423,7 +438,8 @@ class Map:
     def _of_lease(self, before: Lease, request: Request, after: Lease, says: Iterable[Any]) -> Abstract:
         """The Lease takes a write, or only answers."""
         told = list(says)
-        version, made = before.stored.resource_version, after.stored.resource_version
+        version = before.stored.resource_version
+        made = after.stored.resource_version
         if any(isinstance(each, Written) for each in told):
             made = NEXT
         requests = [] if request.verb is Verb.GET else [Sent(request, over(request))]
@@ -457,7 +473,8 @@ class Map:
 
 def known_of(who: str, options: Options, seen: Seen, new: tuple[Sent, ...] = ()) -> Known:
     """What a candidate's tuples are, and what the requests at hand want. Of one that is new nobody has heard."""
-    known, elector = Known(), seen.elector
+    known = Known()
+    elector = seen.elector
     leading = LEADING[elector.phase] if seen.guarded else None
     for phase in dict.fromkeys(LEADING.values()):
         known.set(phase, (who,), phase is leading)
@@ -584,7 +601,9 @@ def _observes(elector: ElectorState) -> bool:
 
 def _has_observed(step: Step, heard: Heard) -> bool:
     """Whether it has read, and observed what it has read: it does not, if it knows that version already."""
-    before, after, request = step.before, step.after, step.before.elector.request
+    before = step.before
+    after = step.after
+    request = step.before.elector.request
     if request is None or request.verb is not Verb.GET or heard.answer.outcome is not Outcome.OK:
         return False
     return heard.version != before.observed or after.elector.observed_age != before.elector.observed_age

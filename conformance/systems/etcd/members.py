@@ -18,7 +18,8 @@ from kubeproof.conformance.run.format import Evidence, Judged, Violation
 from kubeproof.conformance.run.ndjson import explained
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
 
-SAME_REVISION, SAME_HASH = "same_revision", "same_hash"
+SAME_REVISION = "same_revision"
+SAME_HASH = "same_hash"
 LACKING = {
     SAME_REVISION: "no two members with the same applied index in the output of etcdctl endpoint status",
     SAME_HASH: "no two members with the same revision and compaction in the output of etcdctl endpoint hashkv",
@@ -70,7 +71,8 @@ def judge_members(path: str, blocks: Iterator[bytes]) -> Judged:
     for each in observations:
         groups[each.promise, each.cluster, each.point, each.sample].append(each)
     properties: dict[str, Verdict] = {}
-    violations, alone = [], dict.fromkeys((each.promise, each.member) for each in observations)
+    violations = []
+    alone = dict.fromkeys((each.promise, each.member) for each in observations)
     for first, *others in groups.values():
         if any(each.member != first.member for each in others):
             properties.setdefault(first.promise, Verdict.HOLDS)
@@ -89,7 +91,8 @@ def _divergence(group: list[_Observation]) -> Violation:
     """The violation, which starts with the member whose value is the rarest."""
     counts = Counter(each.value for each in group)
     ordered = sorted(group, key=lambda each: counts[each.value])
-    odd, usual = ordered[0], next(each for each in reversed(ordered) if each.value != ordered[0].value)
+    odd = ordered[0]
+    usual = next(each for each in reversed(ordered) if each.value != ordered[0].value)
     reason = f"members have diverged: at {odd.point}, {odd.member} has {odd.value}, but {usual.member} has {usual.value}"
     return Violation(odd.promise, reason, [each.evidence for each in ordered])
 
@@ -106,19 +109,26 @@ def _observations(path: str, text: str) -> Iterator[_Observation]:
         if isinstance(response, _Status):
             if not response.applied:
                 raise InvalidInput(path, line, "Status.raftAppliedIndex: expected an index (etcd 3.4 or later), got none")
-            promise, point, value, sample = SAME_REVISION, f"applied index {response.applied}", f"revision {header.revision}", 0
+            promise = SAME_REVISION
+            point = f"applied index {response.applied}"
+            value = f"revision {header.revision}"
+            sample = 0
         else:
             # Older servers do not say which revision they have hashed, and each call of etcdctl may have another --rev.
             hashed[member] += 1
             point = f"revision {response.hash_revision or header.revision} (compacted at {max(0, response.compact_revision)})"
-            promise, value, sample = SAME_HASH, f"hash {response.hash}", 0 if response.hash_revision else hashed[member]
+            promise = SAME_HASH
+            value = f"hash {response.hash}"
+            sample = 0 if response.hash_revision else hashed[member]
         evidence = Evidence(path, line, shortened(f"{member} has {value} at {point}"))
         yield _Observation(promise, header.cluster_id, member, point, value, evidence, sample)
 
 
 def _items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
     """The items of all arrays and objects, each with the line on which its value starts. etcdctl's log is skipped."""
-    decode, at, line = json.JSONDecoder().raw_decode, 0, 1
+    decode = json.JSONDecoder().raw_decode
+    at = 0
+    line = 1
     while found := _VALUE.search(text, at):
         line += text.count("\n", at, found.end())
         try:

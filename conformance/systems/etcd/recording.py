@@ -60,7 +60,8 @@ class Recording:
         self._writer = RunWriter(file, header) if file else None
         self._now_ms = now_ms
         self._free: list[int] = []
-        self._clients, self._watchers = count(), count()
+        self._clients = count()
+        self._watchers = count()
 
     def write(self, action: str, actor: str, **args: Any) -> None:
         """Write an event."""
@@ -89,7 +90,9 @@ class RecordedStream:
     """Each watch of a stream is a watcher of its own. Its request is written when it is created, as it has an id then."""
 
     def __init__(self, ask: Callable[..., None], write: Callable[..., None], watchers: Iterator[int]) -> None:
-        self._write_request, self._write, self._numbers = ask, write, watchers
+        self._write_request = ask
+        self._write = write
+        self._numbers = watchers
         self._requested: deque[WatchCreateRequest] = deque()
         self._watchers: dict[int, str] = {}
 

@@ -32,7 +32,8 @@ class Register:
     """Components 0 to servers - 1 are servers, whose state is the value they hold; the others are clients."""
 
     def __init__(self, servers: int, clients: int) -> None:
-        self.servers, self.clients = servers, clients
+        self.servers = servers
+        self.clients = clients
 
     def initial(self) -> tuple[Hashable, ...]:
         """Nothing is written yet."""

@@ -11,7 +11,9 @@ from typing import NamedTuple
 from kubeproof.conformance.explore.system import Event, Message, Model, Network, Property, Step
 
 COORDINATOR = 0
-PREPARE, ABORT, COMMIT = Event("prepare"), Event("abort"), Event("commit")
+PREPARE = Event("prepare")
+ABORT = Event("abort")
+COMMIT = Event("commit")
 
 
 class Coordinator(NamedTuple):

@@ -89,7 +89,9 @@ def read(text: str) -> Iterator[tuple[int, Any]]:
         token = _TOKEN.match(text, at)
         if token is None:
             raise NotEdn(f"expected EDN, got {text[at : at + 20]!r}", at)
-        kind, begin, at = token.lastgroup, at, token.end()
+        kind = token.lastgroup
+        begin = at
+        at = token.end()
         if kind is None:
             continue
         if kind == "open":
@@ -107,7 +109,8 @@ def read(text: str) -> Iterator[tuple[int, Any]]:
                 raise NotEdn(f"expected {_CLOSING.get(done.bracket, 'a value')}, got {token[0]}", begin)
             if len(stack) == 1 and done.bracket in _AROUND:
                 continue
-            begin, value = done.at, _collection(done)
+            begin = done.at
+            value = _collection(done)
         else:
             value = _atom(kind, token[0])
         if stack[-1].tags and stack[-1].tags.pop() == "#_":

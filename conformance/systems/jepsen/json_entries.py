@@ -20,10 +20,13 @@ def json_entries(path: str, text: str) -> Iterator[Entry]:
 
 def _read(text: str) -> Iterator[tuple[int, Any]]:
     """The values with their positions, as the same history in EDN has them."""
-    decoder, at, is_in_array = json.JSONDecoder(), 0, False
+    decoder = json.JSONDecoder()
+    at = 0
+    is_in_array = False
     while (at := _after_separators(text, at)) < len(text):
         if text[at] == ("]" if is_in_array else "["):
-            at, is_in_array = at + 1, not is_in_array
+            at = at + 1
+            is_in_array = not is_in_array
             continue
         try:
             decoded, end = decoder.raw_decode(text, at)

@@ -18,7 +18,8 @@ from kubeproof.impl.apiserver.cel.syntax import CompileError, Node
 from kubeproof.impl.apiserver.cel.values import EvaluationError, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
-ALWAYS, EVENTUALLY = "always", "eventually"
+ALWAYS = "always"
+EVENTUALLY = "eventually"
 FUNCTION = "objects"
 NAME = re.compile(r"[A-Za-z][\w-]*", re.ASCII)
 EXAMPLE = 'objects("pods").size() <= 3'
@@ -141,7 +142,8 @@ def _with_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invar
         if len(given) != 1:
             raise invariant.invalid(f"expected either {ALWAYS} or {EVENTUALLY}, got {len(given)} fields")
         [(when, given)] = given.items()
-        line, field = line_of(invariant.name, when), f"{invariant.field}.{when}"
+        line = line_of(invariant.name, when)
+        field = f"{invariant.field}.{when}"
         invariant = replace(invariant, is_eventual=when == EVENTUALLY, line=line, field=field)
         if when not in (ALWAYS, EVENTUALLY):
             raise invariant.invalid(unknown_key(str(when), (ALWAYS, EVENTUALLY)))
@@ -165,7 +167,8 @@ def _compiled(expression: str) -> tuple[Program, tuple[str, ...]]:
 
 def _tree(expression: str) -> tuple[Node, tuple[str, ...]]:
     """Parse an expression, and make a variable of each call of objects(). So all kinds are known before anything runs."""
-    tree, names = parse(expression), {}
+    tree = parse(expression)
+    names = {}
     for node in tree.walk():
         if (node.kind, node.name) == ("call", FUNCTION):
             if len(node.parts) != 1 or not isinstance(name := node.parts[0].value, str):

@@ -16,7 +16,8 @@ from kubeproof.conformance.systems.monitored.etcd import cluster, server, store
 from kubeproof.conformance.systems.monitored.monitor import Monitor, Rule, Violated
 from kubeproof.impl.sim.streams import Stream
 
-SEEDS, STEPS = "seeds", "steps"
+SEEDS = "seeds"
+STEPS = "steps"
 
 
 class Subject(NamedTuple):
@@ -59,7 +60,9 @@ class Executions:
     """The system. Its one component is the whole subject."""
 
     def __init__(self, subject: Subject, seeds: int, steps: int) -> None:
-        self._subject, self._seeds, self._steps = subject, seeds, steps
+        self._subject = subject
+        self._seeds = seeds
+        self._steps = steps
         self._paths: dict[int, list[Position]] = {}
 
     def initial(self) -> tuple[Position]:

@@ -65,7 +65,8 @@ class Member:
     """A node with its storage."""
 
     def __init__(self, id_: int) -> None:
-        self._id, self._storage = id_, MemoryStorage()
+        self._id = id_
+        self._storage = MemoryStorage()
         self._storage.apply_snapshot(Snapshot(1, 1, ConfState(IDS)))
         self.restart()
 
@@ -81,7 +82,8 @@ class Member:
 
     def handle(self, message: Message | None) -> Turn:
         """Handle a message or a tick, and store what must be stored."""
-        before, sent = self.standing, list[Message]()
+        before = self.standing
+        sent = list[Message]()
         if message is None:
             self._node.tick()
         else:

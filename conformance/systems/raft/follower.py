@@ -14,7 +14,9 @@ from kubeproof.conformance.explore import system
 from kubeproof.conformance.explore.system import Event, Model, Property, Step
 from kubeproof.impl.raft import Config, ConfState, Entry, HardState, MemoryStorage, Message, MessageType, RawNode, Snapshot
 
-LEADER, FOLLOWER, TERM = 1, 2, 4
+LEADER = 1
+FOLLOWER = 2
+TERM = 4
 LOG = 1, 1, 3, TERM
 """The terms of the leader's entries. The first one is in a snapshot."""
 

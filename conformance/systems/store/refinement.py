@@ -148,8 +148,11 @@ class Map:
 
 def known_of(state: Member) -> Known:
     """The facts about a member."""
-    known, server, made = Known(), state.server, history(state.log)
-    written, committed = records(server.written), records(server.committed)
+    known = Known()
+    server = state.server
+    made = history(state.log)
+    written = records(server.written)
+    committed = records(server.committed)
     changes = {(revision[0], record.key): record for revision, record in made.changes}
     for relation, tuples in (
         (spec.record, written),

@@ -2,8 +2,16 @@
 
 from __future__ import annotations
 
-WROTE, COMPACTED, SAVED, RESTORED, WRITES_LOST = "wrote", "compacted", "saved", "restored", "writes lost"
-LISTED, WATCHES, RESUMES, DISCONNECTED = "listed", "watches", "watches from the past", "disconnected"
-RECEIVED, TOLD_COMPACTED = "received", "told that it is compacted"
+WROTE = "wrote"
+COMPACTED = "compacted"
+SAVED = "saved"
+RESTORED = "restored"
+WRITES_LOST = "writes lost"
+LISTED = "listed"
+WATCHES = "watches"
+RESUMES = "watches from the past"
+DISCONNECTED = "disconnected"
+RECEIVED = "received"
+TOLD_COMPACTED = "told that it is compacted"
 
 ALWAYS = (WROTE, SAVED, RESTORED, WRITES_LOST, LISTED, WATCHES, RESUMES, RECEIVED, TOLD_COMPACTED)

@@ -26,14 +26,25 @@ from kubeproof.impl.store.requests import (
     WatchCreateRequest,
 )
 
-WRITES, COMPACTIONS, SAVES, DISCONNECTS = "writes", "compactions", "saves", "disconnects"
-WRITE, COMPACT, SAVE, RESTORE = "write", "compact", "save", "restore"
-LIST, WATCH, DELIVER, DISCONNECT = "list_all", "watch_from", "deliver", "stream_ends"
+WRITES = "writes"
+COMPACTIONS = "compactions"
+SAVES = "saves"
+DISCONNECTS = "disconnects"
+WRITE = "write"
+COMPACT = "compact"
+SAVE = "save"
+RESTORE = "restore"
+LIST = "list_all"
+WATCH = "watch_from"
+DELIVER = "deliver"
+DISCONNECT = "stream_ends"
 
 NOW_MS = 0
 """No time passes: there are no leases."""
-ALL_KEYS, TO_THE_END = b"\x00", b"\x00"
-NAME, PEER_URL = "m1", "http://127.0.0.1:2380"
+ALL_KEYS = b"\x00"
+TO_THE_END = b"\x00"
+NAME = "m1"
+PEER_URL = "http://127.0.0.1:2380"
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +106,8 @@ class BackupSystem:
 
     def _writes(self, cluster: Cluster) -> Iterator[Request]:
         """The possible writes. Each value is written only once, so that a lost write differs from its successor."""
-        now, count = cluster.made.at(cluster.made.revision), len(cluster.made.changes) + len(cluster.lost) + 1
+        now = cluster.made.at(cluster.made.revision)
+        count = len(cluster.made.changes) + len(cluster.lost) + 1
         for key in KEYS[: self.keys]:
             yield PutRequest(key, b"%d" % count)
         if KEYS[0] in now:
@@ -149,7 +161,8 @@ def _list(cluster: Cluster, server: Server, number: int) -> Step:
 
 def _watch(cluster: Cluster, server: Server, number: int) -> Step:
     """Watch from the revision after the client's position. Past revisions are read from the history at once, unless compacted."""
-    hub, start = server.watches, cluster.clients[number].position + 1
+    hub = server.watches
+    start = cluster.clients[number].position + 1
     hub.open_stream(number)
     hub.request(number, WatchCreateRequest(ALL_KEYS, TO_THE_END, start))
     hub.send(number)
@@ -164,7 +177,8 @@ def _deliver(cluster: Cluster, server: Server, number: int) -> Step:
     if response.canceled:
         server.watches.close_stream(number)
         return Step(_with(cluster, server, number, Client()), labels=(labels.TOLD_COMPACTED,))
-    client, told = cluster.clients[number], tuple(event.kv for event in response.events)
+    client = cluster.clients[number]
+    told = tuple(event.kv for event in response.events)
     knows = client._replace(seen=(*client.seen, *told), position=told[-1].mod_revision)
     return Step(_with(cluster, server, number, knows), labels=(labels.RECEIVED,))
 

@@ -16,7 +16,10 @@ from kubeproof.conformance.systems.election.model.labels import elector_labels
 from kubeproof.impl.election import Answer, Elector, ElectorState, Phase, Request, Signal, Tick, Verb, works
 from kubeproof.impl.election.clock import Timer, timers
 
-CRASHES, CANCELS, FAILURES, PAUSES = "crashes", "cancels", "failures", "pauses"
+CRASHES = "crashes"
+CANCELS = "cancels"
+FAILURES = "failures"
+PAUSES = "pauses"
 COSTS = {Signal.CRASH: CRASHES, Signal.CANCEL: CANCELS, Signal.REQUEST_FAILED: FAILURES}
 
 SIGNALS = {signal: Event(signal.value, costs=COSTS.get(signal)) for signal in Signal}
@@ -25,7 +28,8 @@ SERVE = {verb: Event(f"lease_{verb.value}") for verb in Verb}
 SERVE_LATE = "lease_update_late"
 """The API server takes a request that its sender has given up."""
 ANSWER = Event("elector_answer")
-PAUSE, RESUME = Event("process_pause", costs=PAUSES), Event("process_resume")
+PAUSE = Event("process_pause", costs=PAUSES)
+RESUME = Event("process_resume")
 WRITE = Event("work_write")
 TICK, SKIP = Event("tick"), Event("skip")
 """Parts of time passing: the clock goes on by one tick, or it is slow and does not."""
@@ -171,7 +175,8 @@ class CandidateComponent:
         if stepped is None:
             return None
         elector, _ = stepped
-        answer, late = state.answer, state.late
+        answer = state.answer
+        late = state.late
         if elector.request_id != before.request_id:  # it has given up its request
             if answer is None and before.request is not None and self._can_be_applied(before.request):
                 late |= {before.request}

@@ -18,17 +18,28 @@ SIGNAL_LABELS = {
     Signal.WORK_RETURNED: "work returned",
     Signal.CRASH: "crashed",
 }
-ACQUIRED, RENEWED, LOST, CONFLICT = "acquired", "renewed", "lost", "conflict"
-LEFT_TO_HOLDER, FELL_BACK, DRAINS = "left to its holder", "fell back from the fast path", "drains"
+ACQUIRED = "acquired"
+RENEWED = "renewed"
+LOST = "lost"
+CONFLICT = "conflict"
+LEFT_TO_HOLDER = "left to its holder"
+FELL_BACK = "fell back from the fast path"
+DRAINS = "drains"
 RECOVERED = "recovered"
-READ, CREATED, HELD_ON = "lease read", "lease created", "lease renewed"
-TAKEN_OVER, REFUSED = "lease taken over", "request refused"
+READ = "lease read"
+CREATED = "lease created"
+HELD_ON = "lease renewed"
+TAKEN_OVER = "lease taken over"
+REFUSED = "request refused"
 LABELS = (ACQUIRED, RENEWED, LOST, CONFLICT, LEFT_TO_HOLDER, FELL_BACK, READ, CREATED, HELD_ON, TAKEN_OVER, REFUSED)
 
-RELEASED, EMPTIED, TAKEN = "released", "lease emptied", "free lease taken"
+RELEASED = "released"
+EMPTIED = "lease emptied"
+TAKEN = "free lease taken"
 RELEASE_LABELS = (RELEASED, EMPTIED, TAKEN)
 
-WRITTEN, FENCED_OFF = "resource written", "fenced off"
+WRITTEN = "resource written"
+FENCED_OFF = "fenced off"
 RESOURCE_LABELS = (WRITTEN, FENCED_OFF)
 
 

@@ -46,7 +46,8 @@ class LeaseComponent:
 
     def receive(self, state: Lease, call: Call, caller: int) -> Step | None:
         """Serve a request, and notify all candidates of a new version."""
-        request, before = call.request, state.stored
+        request = call.request
+        before = state.stored
         served = lease_step(before, request, self.bugs)
         assert served is not None
         stored, (answer,) = served
@@ -59,7 +60,8 @@ class LeaseComponent:
             if not self.writes:
                 told = tuple(Message(each, Written(), synchronous=True) for each in range(self.candidates))
             old = before.record or EMPTY_RECORD
-            robbed, miscounted = state.robbed or _robs(old, request), state.miscounted or _miscounts(old, request)
+            robbed = state.robbed or _robs(old, request)
+            miscounted = state.miscounted or _miscounts(old, request)
             state = Lease(stored, _takes_over(old, request), robbed, miscounted)
         if call.awaited:
             told += (Message(caller, answer, synchronous=True),)

@@ -29,7 +29,8 @@ def revision_causal(recording: Recording, known: Known) -> Iterator[Broken]:
                 reached.append(place // 2 - is_write)
     reached.append(NEVER)
     last = known.order[-1].place // 2 if known.order else recording.begin.revision
-    other_calls, logged = _calls_of_other_writers(recording), recording.log.last if recording.log else 0
+    other_calls = _calls_of_other_writers(recording)
+    logged = recording.log.last if recording.log else 0
     for item, revision, time in _sightings(recording):
         if time == NEVER and revision <= last:
             continue  # the order has a request for each of its revisions
@@ -80,7 +81,8 @@ def _unrequested(recording: Recording, made: set[int], last: int) -> Iterator[Br
     for watch in recording.watches:
         for response, event in events_of(watch):
             if event.revision not in made and recording.begin.revision < event.revision <= last:
-                time, change = recording.received(response) or NEVER, (event.revision, event.key)
+                time = recording.received(response) or NEVER
+                change = (event.revision, event.key)
                 if change not in first or time < first[change][0]:
                     first[change] = time, response, event
     if not first:

@@ -55,7 +55,8 @@ class Revisions(NamedTuple):
 
     def during(self, call: int, end: int) -> tuple[int, int]:
         """The lowest and the highest revision of the store during a request."""
-        earlier, later = bisect_left(self.ends, call), bisect_left(self.calls, end + 1)
+        earlier = bisect_left(self.ends, call)
+        later = bisect_left(self.calls, end + 1)
         return int(self.lowest[earlier - 1]) if earlier else 1, int(self.highest[later]) if later < len(self.calls) else NEVER
 
 

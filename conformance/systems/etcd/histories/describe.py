@@ -9,7 +9,8 @@ from kubeproof.conformance.systems.etcd.histories.operations import Operation, R
 
 def described(operation: Operation) -> str:
     """A request, with the client and the revision that its answer shows."""
-    request, answer = operation.request, operation.answer
+    request = operation.request
+    answer = operation.answer
     if request.txn is not None:
         conditions = [each.key for each in request.txn.conditions or ()]
         text = _steps(request.txn.operations_on_success or ())

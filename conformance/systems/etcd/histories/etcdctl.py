@@ -103,9 +103,11 @@ def _restore_values(shown: list[Response], watched: list[Response]) -> None:
 
 def _event(path: str, line: int, event: _Event) -> Event:
     kv = event.kv
-    changed, created = _integer(path, line, kv.mod_revision), _integer(path, line, kv.create_revision)
+    changed = _integer(path, line, kv.mod_revision)
+    created = _integer(path, line, kv.create_revision)
     is_deletion = event.type in (1, "DELETE")
-    key, value = _text(path, line, kv.key), Value(_text(path, line, kv.value))
+    key = _text(path, line, kv.key)
+    value = Value(_text(path, line, kv.value))
     pair = Pair(key, NO_VALUE, changed, _integer(path, line, kv.version), created, _integer(path, line, kv.lease))
     return FullEvent(DELETE if is_deletion else PUT, key, value, changed, not is_deletion and changed == created, pair=pair)
 

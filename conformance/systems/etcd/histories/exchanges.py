@@ -163,7 +163,8 @@ def _range(request: recorded.RangeRequest) -> Range:
         ]
         return sorted(kept, key=by, reverse=request.sort_order == "DESCEND")
 
-    limit, revision = max(0, request.limit), max(0, request.revision)
+    limit = max(0, request.limit)
+    revision = max(0, request.revision)
     return Range(
         request.key,
         request.range_end,

@@ -81,7 +81,8 @@ def _find_read_without(known: Known, revision: int, keys: set[str]) -> Operation
 
 def _find_grant(recording: Recording, grants: Sequence[Operation], lease: int, revision: int) -> Period:
     """Return the time from the last grant of a lease before a revision until the next one: clients may use an id again."""
-    begin, end = 0, NEVER
+    begin = 0
+    end = NEVER
     for each in grants:
         if each.request.lease_grant and each.request.lease_grant.lease_id == lease:
             if each.answer.revision < revision:

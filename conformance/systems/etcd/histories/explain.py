@@ -134,7 +134,8 @@ class _OneKey(PossibleStore):
 
     def __init__(self, key: str, open_: Sequence[int]) -> None:
         super().__init__([])
-        self._key, self._open = key, open_
+        self._key = key
+        self._open = open_
 
     def skip_to(self, revision: int, latest_call: int, following: Operation) -> None:  # noqa: ARG002
         for made in self._open[bisect_right(self._open, self.revision) : bisect_right(self._open, revision)]:

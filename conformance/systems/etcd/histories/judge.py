@@ -60,10 +60,13 @@ def judged(
     skipped = {*recording.lacking, *recording.confirmed, "revision_monotone" if is_ordered else CAUSAL}
     if not shown.past_reads:
         skipped.add("serializable_revision")
-    properties, not_judged = {LINEARIZABLE: found.verdict}, {}
+    properties = {LINEARIZABLE: found.verdict}
+    not_judged = {}
     if is_ordered and LINEARIZABLE in lacking:
-        properties, not_judged = {}, {LINEARIZABLE: lacking[LINEARIZABLE]}
-    violations, details = [], {}
+        properties = {}
+        not_judged = {LINEARIZABLE: lacking[LINEARIZABLE]}
+    violations = []
+    details = {}
     if found.conflict is not None and explanation is not None:
         violations.append(_conflict(recording, found.conflict, explanation.core))
         details = {

@@ -210,7 +210,8 @@ class Operation(
 
     def reads(self) -> Iterator[tuple[Range, Result]]:
         """The reads with their results, also those within a transaction."""
-        request, answer = self.request, self.answer
+        request = self.request
+        answer = self.answer
         if request.range is not None and answer.range is not None:
             yield request.range, answer.range
         elif request.txn is not None and answer.txn is not None:

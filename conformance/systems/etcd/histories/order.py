@@ -81,8 +81,11 @@ class Conflict(Exception):
         prefix: Sequence[Operation] = (),
     ) -> None:
         super().__init__(reason)
-        self.operation, self.other, self.revision = operation, other, revision
-        self.core, self.prefix = core, prefix
+        self.operation = operation
+        self.other = other
+        self.revision = revision
+        self.core = core
+        self.prefix = prefix
 
 
 class Undecided(Exception):
@@ -174,7 +177,8 @@ class _Search:
     def take(self) -> None:
         """Take the next operation, or one without an answer that has made a revision before. Raises Conflict."""
         operation = self._ordered[self.at]
-        revision, kind = operation.answer.revision, self._ranks[self.at]
+        revision = operation.answer.revision
+        kind = self._ranks[self.at]
         if self._store.revision < revision - (kind != READS):
             self._choose(self._candidates())
             return
@@ -204,7 +208,8 @@ class _Search:
         self._choose(others)
 
     def _choose(self, candidates: Iterator[tuple[Operation, Changes]]) -> None:
-        chosen, other = next(candidates, None), next(candidates, None)
+        chosen = next(candidates, None)
+        other = next(candidates, None)
         if chosen is None:
             revision = self._store.revision + 1
             raise Conflict(f"no request can have made revision {revision}, which precedes it", self._ordered[self.at])
@@ -223,7 +228,8 @@ class _Search:
                 return
             changes = self._store.changes(operation.request, operation.answer)
             if changes and _has(changes, self._wanted(revision)) and operation.call <= self._latest_calls[self.at]:
-                self._ordered[at], self._ordered[self.at] = self._ordered[self.at], operation
+                self._ordered[at] = self._ordered[self.at]
+                self._ordered[self.at] = operation
                 yield operation, changes
 
     def _candidates(self) -> Iterator[tuple[Operation, Changes]]:
@@ -252,7 +258,8 @@ class _Search:
 
     def _writes_of_others(self) -> Operation:
         """Writes of other keys, of which the recording shows nothing: one, or all until something is known if these are many."""
-        first, last = self._store.revision + 1, self._ordered[self.at].answer.revision - 1
+        first = self._store.revision + 1
+        last = self._ordered[self.at].answer.revision - 1
         if last - first > MANY_REVISIONS:
             last = min((each - 1 for each in chain(self._evidence, self._shown) if first < each <= last), default=last)
         else:

@@ -63,7 +63,8 @@ def check_all(store: PossibleStore, ordered: Sequence[Operation], limits: Limits
     for number, operation in enumerate(ordered, 1):
         if number % OPERATIONS_BETWEEN_LIMITS == 0:
             limits.check()
-        revision, latest_call = operation.answer.revision, latest_calls[-number]
+        revision = operation.answer.revision
+        latest_call = latest_calls[-number]
         kind = rank(operation)
         if kind == WRITES and revision == store.revision:
             before = ordered[max(0, number - 2) : number - 1]
@@ -130,7 +131,8 @@ class PossibleStore:
     def take(self, operation: Operation, revision: int) -> None:
         """Take an answered operation. Raises Conflict."""
         self.revision = revision
-        request, answer = operation.request, operation.answer
+        request = operation.request
+        answer = operation.answer
         if request.lease_revoke is not None:
             lease = request.lease_revoke.lease_id
             for key, pairs in self.pairs.items():

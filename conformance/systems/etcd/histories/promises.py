@@ -78,7 +78,8 @@ def revision_monotone(recording: Recording, _: Known) -> Iterator[Broken]:
     """No answer has a lower revision than one that had returned before the call."""
     answered = [each for each in recording.operations if each.end != NEVER and each.answer.revision > 0]
     returned = iter(sorted(answered, key=lambda each: each.end))
-    next_returned, highest = next(returned, None), 0
+    next_returned = next(returned, None)
+    highest = 0
     for operation in sorted(answered, key=lambda each: each.call):
         while next_returned is not None and next_returned.end < operation.call:
             highest = max(highest, next_returned.answer.revision)

@@ -111,7 +111,8 @@ def _judged(operations: list[Operation], places: _Places) -> list[Operation]:
 
 def _incomplete(operation: Operation) -> str:
     """What an answered operation lacks that every recorder writes; empty if nothing."""
-    request, answer = operation.request, operation.answer
+    request = operation.request
+    answer = operation.answer
     if operation.end < operation.call:
         return f"Return: expected a time from the call at {operation.call} on, got {operation.end}"
     if request.compact is not None or (request.range is not None and answer.client_error):
@@ -189,7 +190,8 @@ def line_of(path: str, number: int) -> int:
 def _begins(text: str) -> Iterator[tuple[int, int]]:
     """The line and the place at which each object of a stream begins."""
     decode = json.JSONDecoder().raw_decode
-    at, line = 0, 1
+    at = 0
+    line = 1
     while begin := _OBJECT.search(text, at):
         line += text.count("\n", at, begin.start())
         yield line, begin.start()

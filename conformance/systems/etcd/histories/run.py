@@ -49,7 +49,8 @@ class _Reader:
     """Collects operations and watches. Their times are lines."""
 
     def __init__(self, path: str, begin: Begin) -> None:
-        self._path, self._begin = path, begin
+        self._path = path
+        self._begin = begin
         self._operations: list[Operation] = []
         self._stale: list[Operation] = []
         self._rejected: list[Operation] = []
@@ -185,7 +186,9 @@ class _Reader:
         """All that was recorded. Requests without a return have no answer."""
         for actor, (call, _) in [*self._calls.items()]:
             self.take_line(call, RunEvent(action="return", actor=actor, args={"unknown": "the recording ended"}))
-        remark, watchers, is_shared = "", self._watchers, self._begin.is_shared
+        remark = ""
+        watchers = self._watchers
+        is_shared = self._begin.is_shared
         if watchers.lack_versions:
             watchers.forget_versions()
             for each in (*self._operations, *self._stale):

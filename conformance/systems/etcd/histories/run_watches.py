@@ -49,7 +49,8 @@ class Watchers:
             omitted = tuple(_FILTERED[each] for each in create.filters if each in _FILTERED)
             start = max(0, create.start_revision)
             watch = Watch(WatchRequest(create.key, start, with_prev_kv=create.prev_kv, end=create.range_end, omitted=omitted), [])
-            self._open[actor], self._awaited[actor] = watch, now_ms
+            self._open[actor] = watch
+            self._awaited[actor] = now_ms
             self._fragments.pop(actor, None)
             self.watches.append(watch)
             self._note(watch, line)
@@ -58,7 +59,8 @@ class Watchers:
         """Take what a watcher has received. Fragments are joined, as etcd's client does."""
         if actor not in self._open:
             raise CannotBeJudged(f"actor: expected a watch of {actor} before")
-        watch, answer = self._open[actor], msgspec.convert(resp, recorded.WatchResponse)
+        watch = self._open[actor]
+        answer = msgspec.convert(resp, recorded.WatchResponse)
         revision = 0 if answer.header is None else answer.header.revision
         self._versions.update(each.kv.version for each in answer.events if each.type == "PUT")
         assert watch.responses is not None
@@ -69,7 +71,8 @@ class Watchers:
             if answer.compact_revision > 0:
                 self.compactions.append(Cancellation(response, line, watch.first, answer.compact_revision))
         elif answer.created:
-            response, watch.created = Response(revision=revision), revision
+            response = Response(revision=revision)
+            watch.created = revision
             self.confirmations.append(response)
         elif answer.events and revision < 1:
             raise CannotBeJudged(f"resp.header.revision: expected at least 1, got {revision}")
@@ -111,7 +114,9 @@ class Watchers:
 
 
 def _event(event: recorded.WatchEvent) -> Event:
-    kv, before, is_put = event.kv, event.prev_kv, event.type == "PUT"
+    kv = event.kv
+    before = event.prev_kv
+    is_put = event.type == "PUT"
     return FullEvent(
         PUT if is_put else DELETE,
         kv.key,

@@ -10,7 +10,8 @@ from kubeproof.conformance.systems.etcd.histories.recording import Recording
 from kubeproof.conformance.systems.etcd.histories.watches import Known
 from kubeproof.conformance.systems.etcd.histories.watching import Response
 
-LINEARIZABLE, CAUSAL = "linearizable", "revision_causal"
+LINEARIZABLE = "linearizable"
+CAUSAL = "revision_causal"
 
 
 class Shown(NamedTuple):

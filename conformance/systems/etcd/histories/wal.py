@@ -87,7 +87,8 @@ def _records(data: bytes) -> Iterator[tuple[int, bytes]]:
     at = 0
     while at + 8 <= len(data):
         frame = int.from_bytes(data[at : at + 8], "little")
-        length, padding = frame & (1 << 56) - 1, (frame >> 56) & 7
+        length = frame & (1 << 56) - 1
+        padding = (frame >> 56) & 7
         at += 8
         if not length or at + length > len(data):
             return

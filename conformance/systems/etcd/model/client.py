@@ -13,8 +13,10 @@ from kubeproof.conformance.systems.store.model.history import History, history
 from kubeproof.impl.etcd.requests import DefragmentRequest, InternalRaftRequest, Response
 from kubeproof.impl.store.requests import PutRequest, RangeRequest, RangeResponse
 
-WRITE, READ = "write", "read"
-PROPOSALS, READS = "proposals", "reads"
+WRITE = "write"
+READ = "read"
+PROPOSALS = "proposals"
+READS = "reads"
 
 DEFRAGMENT = DefragmentRequest()
 ALL = RangeRequest(b"\x00", b"\x00")

@@ -2,5 +2,9 @@
 
 from __future__ import annotations
 
-RECEIVED, ASKED, APPLIED, ANSWERED = "received", "asked", "applied", "answered"
-CRASHED, PANICKED = "crashed", "panicked"
+RECEIVED = "received"
+ASKED = "asked"
+APPLIED = "applied"
+ANSWERED = "answered"
+CRASHED = "crashed"
+PANICKED = "panicked"

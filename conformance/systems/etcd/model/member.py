@@ -21,11 +21,19 @@ from kubeproof.impl.raft.types import Message as RaftMessage
 from kubeproof.impl.store import StoreError, StorePanic
 from kubeproof.impl.store.requests import RangeRequest
 
-CRASHES, DEFRAGMENTS, READ_RETRIES, HEARTBEATS, REPORTS = "crashes", "defragments", "read_retries", "heartbeats", "reports"
-STEP, COMMIT = Event("step"), Event("backend_commit")
-CRASH, DEFRAGMENT = Event("crash", costs=CRASHES), Event("defragment", costs=DEFRAGMENTS)
-CAMPAIGN, ASK_AGAIN = Event("campaign"), Event("read_index_again", costs=READ_RETRIES)
-HEARTBEAT, REPORT = Event("heartbeat", costs=HEARTBEATS), Event("snapshot_failed", costs=REPORTS)
+CRASHES = "crashes"
+DEFRAGMENTS = "defragments"
+READ_RETRIES = "read_retries"
+HEARTBEATS = "heartbeats"
+REPORTS = "reports"
+STEP = Event("step")
+COMMIT = Event("backend_commit")
+CRASH = Event("crash", costs=CRASHES)
+DEFRAGMENT = Event("defragment", costs=DEFRAGMENTS)
+CAMPAIGN = Event("campaign")
+ASK_AGAIN = Event("read_index_again", costs=READ_RETRIES)
+HEARTBEAT = Event("heartbeat", costs=HEARTBEATS)
+REPORT = Event("snapshot_failed", costs=REPORTS)
 
 NOW_MS = 0
 """No time passes: timeouts are events."""
@@ -58,7 +66,8 @@ class Running(NamedTuple):
         return self.member.server.leadership.leads
 
     def __str__(self) -> str:
-        server, raft = self.member.server, self.member.node.raft
+        server = self.member.server
+        raft = self.member.node.raft
         synced = self.member.wal.synced.entries[-1].index
         committed = dict(server.kv.committed.meta).get("consistent_index", 0)
         at = f"{raft.state.name} term {raft.term}, log synced to {synced}, applied {self.applied}, committed {committed}"
@@ -137,7 +146,8 @@ class MemberComponent:
         """Apply a client's request or another member's message."""
         if not isinstance(state, Running):
             return None if message.synchronous else Step(state)
-        member, body = self.member(state), message.body
+        member = self.member(state)
+        body = message.body
         if isinstance(body, RaftMessage):
             member.receive(body, NOW_MS)
             return self._after(member, state, 0, labels.RECEIVED)

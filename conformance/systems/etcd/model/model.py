@@ -107,7 +107,8 @@ def model(
     options = _options(bugs, snapshot_count)
     started = prepared(options, members - learners, learners)
     client = Client(waiting=(_unanswered_read(started[1]),)) if unaware else Client()
-    base, voters = started[0].server.applied_index, range(1, members - learners + 1)
+    base = started[0].server.applied_index
+    voters = range(1, members - learners + 1)
     may_campaign = voters[len(voters) - candidates :] if candidates else voters
     ids = tuple(range(1, members + 1))
     budgets = {

@@ -37,7 +37,8 @@ class Client:
 
     def __init__(self, members: Members, number: int) -> None:
         self.is_calm = False
-        self._members, self._place = members, number
+        self._members = members
+        self._place = number
         self._stream = members.world.stream(f"client-{number}")
         self._requests = Requests(self._stream, number)
         members.world.after(self._stream.between(*REQUEST_MS), self._ask)
@@ -73,7 +74,9 @@ class Holder:
 
     def __init__(self, members: Members, number: int, *, renews: bool) -> None:
         self.is_calm = False
-        self._members, self._place, self._renews = members, number, renews
+        self._members = members
+        self._place = number
+        self._renews = renews
         self._stream = members.world.stream(f"holder-{number}")
         self._id = 1_000_000_000 * (number + 1)
         self._left_s = 0

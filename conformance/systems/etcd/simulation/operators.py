@@ -42,7 +42,8 @@ class Operator:
 
     def __init__(self, members: Members) -> None:
         self.is_calm = False
-        self._members, self._stream = members, members.world.stream("operator")
+        self._members = members
+        self._stream = members.world.stream("operator")
         self._disarming = self._disarmed = 0
         """The requests to disarm an alarm, and those that have an answer. The others may still be carried out."""
         self._tasks: list[Callable[[], None]] = [

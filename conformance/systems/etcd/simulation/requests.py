@@ -37,8 +37,10 @@ class Requests:
     """Writes values that nobody has written before, and uses only leases of its own."""
 
     def __init__(self, stream: Stream, client: int) -> None:
-        self._stream, self._client = stream, client
-        self._count, self._revision = 0, 1
+        self._stream = stream
+        self._client = client
+        self._count = 0
+        self._revision = 1
         self._deleted = 0
         """The revision of its last deletion."""
         self._leases: list[int] = []

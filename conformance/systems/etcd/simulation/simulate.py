@@ -32,7 +32,8 @@ from kubeproof.impl.sim.world import World
 from kubeproof.impl.store import Options as StoreOptions
 from kubeproof.impl.store.watch import WatchOptions
 
-CLIENTS, HOLDERS = 4, 10
+CLIENTS = 4
+HOLDERS = 10
 ELECTED_S, FAULTS_S = 5, 60
 """The time in which a leader is elected, and that in which faults happen."""
 REST_S = 15 + 2 * TTL_S[1]
@@ -92,7 +93,8 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
 
 class _Simulation:
     def __init__(self, plan: Plan, limits: Limits, file: LineSink | None) -> None:
-        self._limits, self._world = limits, World(plan.seed)
+        self._limits = limits
+        self._world = World(plan.seed)
         self._lines = _Lines(file)
         self._recording = Recording(self._lines, "kubeproof simulate", plan.options(), lambda: self._world.now_ms)
         options = Options(
@@ -178,7 +180,8 @@ class _Lines:
     """Keeps a Run to judge it, and writes it to a file if there is one."""
 
     def __init__(self, file: LineSink | None) -> None:
-        self.written, self._file = bytearray(), file
+        self.written = bytearray()
+        self._file = file
 
     def write(self, line: bytearray) -> None:
         """Take a line."""

@@ -62,7 +62,9 @@ class Watcher:
     """Watches all keys at one member after the other, and others from some revision on. It sees every change in the end."""
 
     def __init__(self, members: Members, number: int) -> None:
-        self._members, self._place, self._next_revision = members, number, 1
+        self._members = members
+        self._place = number
+        self._next_revision = 1
         self._ahead = AHEAD if number % 2 else 0
         self._random = members.world.stream(f"watcher-{number}")
         self._watching: Watching | None = None
@@ -130,6 +132,7 @@ class Watcher:
     def end(self) -> None:
         """Close the stream."""
         if self._watching:
-            watching, self._watching = self._watching, None
+            watching = self._watching
+            self._watching = None
             watching.recorded.end()
             watching.stream.crash()

@@ -45,8 +45,10 @@ class ComparingChecker:
     assumptions = 0
 
     def __init__(self, same: Agreement, lacking: str) -> None:
-        self.events, self.has_compared = 0, False
-        self._same, self._lacking = same, lacking
+        self.events = 0
+        self.has_compared = False
+        self._same = same
+        self._lacking = lacking
 
     def judged(self) -> tuple[Named, ...]:
         """The property, if it was checked."""

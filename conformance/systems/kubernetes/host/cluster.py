@@ -42,11 +42,13 @@ class Cluster(Processes):
 
     def rest(self, seconds: float, longest_s: float, quiet_s: float = QUIET_S) -> None:
         """Let time pass, at least some seconds, and until nothing has changed for a while."""
-        least, most = self.now + seconds, self.now + longest_s
+        least = self.now + seconds
+        most = self.now + longest_s
         self.converge(lambda: self._advance(min(max(least, self._changed_at + quiet_s), most)))
 
     def _advance(self, end: float) -> bool:
         """Move the clock to the next timer, but not beyond a time. Returns whether a timer is due."""
-        time, end = self.next_time(), max(end, self.now)
+        time = self.next_time()
+        end = max(end, self.now)
         self.now = max(self.now, min(time, end))
         return time <= end

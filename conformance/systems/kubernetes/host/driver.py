@@ -40,8 +40,11 @@ class Processes:
         order: Order = round_robin,
         rounds_max: float = inf,
     ) -> None:
-        self._handle, self._now, self._notify = handle, now, notify
-        self._order, self._rounds_max = order, rounds_max
+        self._handle = handle
+        self._now = now
+        self._notify = notify
+        self._order = order
+        self._rounds_max = rounds_max
         self._running: dict[str, Running] = {}
 
     def start(self, name: str, start: Start) -> None:

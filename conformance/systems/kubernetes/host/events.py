@@ -22,7 +22,8 @@ class Decoder:
 
         A custom kind ends with its API group, since its plural may be that of a built-in one: jobs.batch.volcano.sh.
         """
-        key, previous = event.kv.key, event.prev_kv
+        key = event.kv.key
+        previous = event.prev_kv
         old = self._latest.pop(key, None)
         if previous is None:
             old = None

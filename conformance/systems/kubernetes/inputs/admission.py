@@ -84,7 +84,8 @@ def rejection(found: Found, response: Response, prefix: str = "") -> InvalidInpu
     causes = [each for each in (response.body.get("details") or {}).get("causes", ()) if each.get("field")]
     if response.code != 422 or not causes:
         return invalid(found, f"{prefix}the API server rejects it: {conceal_rejection(response.body['message'])}")
-    field, message = causes[0]["field"], causes[0]["message"]
+    field = causes[0]["field"]
+    message = causes[0]["message"]
     return invalid(found, prefix + conceal_rejection(f"{field}: {UNRENDERED if '{{' in message else message}"), field)
 
 

@@ -19,7 +19,8 @@ from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONT
 from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, repeated_keys, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
-HOOK, HOOK_DELETION = "helm.sh/hook", "helm.sh/hook-delete-policy"
+HOOK = "helm.sh/hook"
+HOOK_DELETION = "helm.sh/hook-delete-policy"
 LASTING_HOOKS = {"pre-install", "post-install", "pre-upgrade", "post-upgrade"}
 NOT_RUN = "admissionregistration.k8s.io"
 """The group of webhooks and admission policies. They may change or reject a pod, and are not run here."""

@@ -73,12 +73,14 @@ class Origin:
         """The line of a field, or of the innermost one that is there on the way to it."""
         if self.is_rendered:
             return self.first_line
-        place, value = _first_key(self.text, 0), 0
+        place = _first_key(self.text, 0)
+        value = 0
         for key in keys:
             found = [each for each in _members(self.text, value) if each.key == key]
             if not found:
                 break
-            place, value = _first_key(self.text, found[-1].start), found[-1].value_start
+            place = _first_key(self.text, found[-1].start)
+            value = found[-1].value_start
         return self.first_line + self.text.count("\n", 0, place)
 
     def invalid(self, problem: str, *keys: Key) -> InvalidInput:
@@ -100,9 +102,12 @@ class Document(NamedTuple):
 
     def members(self) -> Iterator[tuple[Key, Document]]:
         """The elements of a list, or the fields of an object, each as often as it is written."""
-        text, line, counted = self.origin.text, self.origin.first_line, 0
+        text = self.origin.text
+        line = self.origin.first_line
+        counted = 0
         for each in _members(text, 0):
-            line, counted = line + text.count("\n", counted, each.value_start), each.value_start
+            line = line + text.count("\n", counted, each.value_start)
+            counted = each.value_start
             yield each.key, Document(each.value, replace(self.origin, first_line=line, text=text[counted : each.end]))
 
 
@@ -129,7 +134,8 @@ def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
     """The values in a file, which may be compressed, or - for standard input. Empty ones do not count. Raises InvalidInput."""
     path = str(file)
     text = strip_helm_output(file.text if isinstance(file, Printed) else read_text(file, limits))
-    begin, line = 0, 1
+    begin = 0
+    line = 1
     for command in [*COMMAND.finditer(text), None]:
         end = command.start() if command else len(text)
         part = text[begin:end]
@@ -159,7 +165,9 @@ def _json_documents(path: str, first_line: int, part: bytes) -> Iterator[Documen
     """One value after the other, as several commands print them."""
     try:
         text = part.decode()
-        start, end, line = 0, 0, first_line
+        start = 0
+        end = 0
+        line = first_line
         while (at := _skip(_SPACE, text, end)) < len(text):
             start, line = at, line + text.count("\n", start, at)
             value, end = _DECODER.raw_decode(text, start)
@@ -194,9 +202,12 @@ def _yaml_documents(path: str, first_line: int, part: bytes) -> Iterator[Documen
 
 
 def _sources(line: int, part: bytes) -> tuple[list[int], list[str]]:
-    lines, sources, counted = [], [], 0
+    lines = []
+    sources = []
+    counted = 0
     for found in SOURCE.finditer(part):
-        line, counted = line + part.count(b"\n", counted, found.start()), found.start()
+        line = line + part.count(b"\n", counted, found.start())
+        counted = found.start()
         lines.append(line)
         sources.append(found[1].decode(errors="replace"))
     return lines, sources
@@ -218,7 +229,9 @@ class _Member(NamedTuple):
 
 def _members(text: str, at: int) -> Iterator[_Member]:
     """The members of the JSON value that starts at a position. A scalar has none."""
-    opening, end, number = text[at : at + 1], at + 1, 0
+    opening = text[at : at + 1]
+    end = at + 1
+    number = 0
     while opening in ("{", "[") and text[start := _skip(_BETWEEN, text, end)] not in "}]":
         key, end = _DECODER.raw_decode(text, start) if opening == "{" else (number, start)
         value, end = _DECODER.raw_decode(text, value_start := _skip(_BETWEEN, text, end))

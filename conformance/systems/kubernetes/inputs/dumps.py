@@ -11,7 +11,8 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.controllers.template_hash import template_hash
 
-HASH, REVISION = "pod-template-hash", "deployment.kubernetes.io/revision"
+HASH = "pod-template-hash"
+REVISION = "deployment.kubernetes.io/revision"
 
 
 def is_finished(found: Found) -> bool:
@@ -30,7 +31,8 @@ def missing_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
     by_ref = {each.ref: each for each in objects}
     pods: dict[Ref, dict[str, list[Object]]] = {}
     for pod in (each.value for each in objects if each.kind.name == "Pod"):
-        owner, suffix = controller_of(pod), f"-{pod['metadata'].get('labels', {}).get(HASH)}"
+        owner = controller_of(pod)
+        suffix = f"-{pod['metadata'].get('labels', {}).get(HASH)}"
         if owner and owner.kind == "ReplicaSet" and owner not in by_ref and owner.name.endswith(suffix):
             ref = Ref("Deployment", owner.namespace, owner.name.removesuffix(suffix))
             pods.setdefault(ref, {}).setdefault(owner.name, []).append(pod)
@@ -52,8 +54,11 @@ def _controller(value: Object) -> Object | None:
 
 def _replica_set(deployment: Object, pods: Sequence[Object], age: int) -> Object:
     """The set of some pods. An `age` above 0 stands for an earlier template, of which only the hash is known."""
-    metadata, spec, first = deployment["metadata"], deployment["spec"], pods[0]["metadata"]
-    hashed, owner = {HASH: first["labels"][HASH]}, _controller(pods[0]) or {}
+    metadata = deployment["metadata"]
+    spec = deployment["spec"]
+    first = pods[0]["metadata"]
+    hashed = {HASH: first["labels"][HASH]}
+    owner = _controller(pods[0]) or {}
     of_pods = spec["template"]["metadata"] | {"labels": spec["template"]["metadata"].get("labels", {}) | hashed}
     if age:
         of_pods["annotations"] = of_pods.get("annotations", {}) | {"kubeproof.io/earlier-template": hashed[HASH]}

@@ -52,7 +52,8 @@ def _pod_specs(objects: Sequence[Found]) -> Iterator[tuple[Found, Object]]:
 def _classes(objects: Sequence[Found]) -> Iterator[Assumed]:
     for _, spec in _pod_specs(objects):
         if (name := spec.get("priorityClassName")) and name not in BUILT_IN:
-            value, policy = spec.get("priority", 0), spec.get("preemptionPolicy", "PreemptLowerPriority")
+            value = spec.get("priority", 0)
+            policy = spec.get("preemptionPolicy", "PreemptLowerPriority")
             found = _new("priorityclasses", {"name": name}, value=value, preemptionPolicy=policy)
             yield found, f"PriorityClass {name} exists, with the value {value}"
         if name := spec.get("runtimeClassName"):

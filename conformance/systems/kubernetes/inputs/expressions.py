@@ -19,7 +19,8 @@ from kubeproof.impl.apiserver.cel.syntax import CompileError
 from kubeproof.impl.apiserver.cel.values import EvaluationError
 from kubeproof.impl.apiserver.strategy import Object
 
-BASE, WHEN = "<<", "when"
+BASE = "<<"
+WHEN = "when"
 VARIABLES = ("kind", "metadata", "spec")
 PATH = re.compile(r"(?:metadata|spec)(?:\.\w+)*")
 WITH_DEFAULT = re.compile(r"(spec(?:\.\??\w+)+)(?:\.orValue\([^()]*\))?")

@@ -61,7 +61,8 @@ def keys_of(path: str, value: Any) -> list[Key]:
             break
         step, key = max(fitting, key=lambda each: len(each[0]))
         keys.append(key)
-        path, value = path[len(step) :], members[key]
+        path = path[len(step) :]
+        value = members[key]
     return keys
 
 

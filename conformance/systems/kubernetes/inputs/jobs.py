@@ -16,7 +16,8 @@ from kubeproof.conformance.systems.kubernetes.inputs.files import BY_RESOURCE
 from kubeproof.impl.apiserver.label_selectors import selector_of
 from kubeproof.impl.apiserver.strategy import Object
 
-ARGO_HOOK, ARGO_DELETION = "argocd.argoproj.io/hook", "argocd.argoproj.io/hook-delete-policy"
+ARGO_HOOK = "argocd.argoproj.io/hook"
+ARGO_DELETION = "argocd.argoproj.io/hook-delete-policy"
 ARGO_PHASES = {"PreSync", "Sync", "PostSync"}
 NAME_LABELS = ("job-name", "batch.kubernetes.io/job-name")
 UID_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
@@ -97,7 +98,8 @@ def revive_finished_jobs(objects: Sequence[Found]) -> Iterator[Found]:
     given = {each.ref: each for each in objects}
     active = {controller_of(each.value) for each in objects if each.kind.name == "Pod" and not is_finished(each)}
     for pod in filter(is_finished, objects):
-        owner, labels = controller_of(pod.value), pod.value["metadata"].get("labels", {})
+        owner = controller_of(pod.value)
+        labels = pod.value["metadata"].get("labels", {})
         if owner is None or owner.kind != "Job" or owner in active:
             continue
         selecting = find_selecting(budgets, owner.namespace, labels)

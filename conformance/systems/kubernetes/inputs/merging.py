@@ -59,7 +59,8 @@ def _merge_fields(last: Object, new: Object, live: Object, type_: Type | None) -
     for name, value in new.items():
         field = type_.fields.get(name) if type_ else None
         strategies = field.patch_strategy.split(",") if field else []
-        before, present = last.get(name), live.get(name)
+        before = last.get(name)
+        present = live.get(name)
         if value is None:
             merged.pop(name, None)
         elif isinstance(value, dict) and isinstance(present, dict) and "replace" not in strategies:

@@ -83,7 +83,8 @@ def completed(node: Found) -> Found:
     """A node that is written by hand, with what its kubelet would add."""
     if node.is_saved:
         return node
-    metadata, status = node.value["metadata"], node.value.get("status", {})
+    metadata = node.value["metadata"]
+    status = node.value.get("status", {})
     labels = OF_KUBELET | {HOSTNAME: metadata["name"]} | metadata.get("labels", {})
     size = SIZE | status.get("allocatable", {})
     return node._replace(value=node.value | {"metadata": metadata | {"labels": labels}, "status": status | {"allocatable": size}})

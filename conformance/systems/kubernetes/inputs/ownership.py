@@ -78,7 +78,8 @@ def has_pods(value: Object) -> bool:
 
 def explain_ownership(value: Object) -> str:
     """Return why a custom object counts as an owner of pods, or "" if it is harmless."""
-    group, kind = _get_group(value), value["kind"]
+    group = _get_group(value)
+    kind = value["kind"]
     if reason := OWNERS.get(group, {}).get(kind):
         return reason
     if is_built_in_group(group) or any(f".{group}".endswith(f".{each}") for each in HARMLESS_GROUPS):

@@ -88,7 +88,8 @@ def _find_rejected(server: Alone, path: str, live: Object, value: Object, respon
     causes = [each.get("field", "") for each in (response.body.get("details") or {}).get("causes", ())]
     if "spec" in causes:
         causes.remove("spec")
-        before, after = live["spec"], value["spec"]
+        before = live["spec"]
+        after = value["spec"]
         for name in before | after:
             alone = live | {"spec": before | {name: after.get(name)}}
             if before.get(name) != after.get(name) and _try_update(server, path, alone).code >= 300:
@@ -141,7 +142,8 @@ def _deploy(server: Alone, deployed: Found, path: str) -> Object | None:
 
 def _keep_address(merged: Object, deployed: Object, new: Object) -> Object:
     """Return a Service that asks for an address only if that is known to differ from the deployed one."""
-    before, after = deployed["spec"].get("clusterIP"), new["spec"].get("clusterIP")
+    before = deployed["spec"].get("clusterIP")
+    after = new["spec"].get("clusterIP")
     value = admission.without_addresses(merged)
     if before and after and before != after:
         return value | {"spec": value["spec"] | {"clusterIP": after}}

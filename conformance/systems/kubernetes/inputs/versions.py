@@ -43,7 +43,9 @@ def group_of(manifest: Manifest) -> str:
 
 def kind_of(manifest: Manifest, resources: Collection[str]) -> Kind | None:
     """The kind of an object, if it is built in and one of these resources. Raises InvalidInput if it is misspelt."""
-    version, name, group = manifest.value["apiVersion"], manifest.value["kind"], group_of(manifest)
+    version = manifest.value["apiVersion"]
+    name = manifest.value["kind"]
+    group = group_of(manifest)
     # The group of a custom resource has a dot, and does not end as those of Kubernetes do.
     is_built_in = "." not in group or group.endswith(".k8s.io")
     meant = _BY_NAME.get(name)
@@ -69,7 +71,8 @@ def is_custom(manifest: Manifest) -> bool:
 
 def converted(manifest: Manifest, kind: Kind) -> Manifest:
     """An object of a removed version, in that of its kind. Raises InvalidInput where the two differ."""
-    version, spec = manifest.value["apiVersion"], manifest.value.get("spec")
+    version = manifest.value["apiVersion"]
+    spec = manifest.value.get("spec")
     value = manifest.value | {"apiVersion": kind.api_version}
     if isinstance(spec, dict) and version == "autoscaling/v2beta1":  # Metrics had another form, and only the limits are read.
         value["spec"] = {name: each for name, each in spec.items() if name != "metrics"}

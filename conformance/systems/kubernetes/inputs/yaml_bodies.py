@@ -34,7 +34,8 @@ class NotYaml(ValueError):
 
     def __init__(self, problem: str, line: int | None = None, *, is_syntax: bool = False) -> None:
         super().__init__(f"line {line}: {problem}" if is_syntax and line else problem)
-        self.problem, self.line = problem, line
+        self.problem = problem
+        self.line = line
 
 
 def is_yaml(content_type: str) -> bool:
@@ -118,7 +119,8 @@ class _Converter:
 
     def _pairs(self) -> list[str]:
         """The fields of a mapping: its own, and those of others that are merged into it (<<)."""
-        own, merged = [], []
+        own = []
+        merged = []
         while not isinstance(event := next(self._events), yaml.MappingEndEvent):
             is_merge = isinstance(event, yaml.ScalarEvent) and event.implicit[0] and event.value == "<<"
             key = self._value(event)

@@ -121,13 +121,17 @@ class AuditReader:
     is_skipped = IRRELEVANT.match
 
     def __init__(self, context: Context, servers: Servers | None = None) -> None:
-        self._processes, self._renewals, self._audited = context.processes, context.renewals, context.audited
+        self._processes = context.processes
+        self._renewals = context.renewals
+        self._audited = context.audited
         self.servers = servers or Servers(context.clocks, context.processes)
         self._reads: dict[str, tuple[bytes, Document]] = {}
 
     def facts(self, place: int, event: AuditEvent) -> Sequence[Fact]:
         """The facts in a line."""
-        reference, status, verb = event.object_ref, event.response_status, event.verb
+        reference = event.object_ref
+        status = event.response_status
+        verb = event.verb
         if reference is None or status is None or verb not in VERBS or reference.resource == EVENTS:
             return ()
         if event.stage != "ResponseComplete" or reference.api_group in NOT_STORED:
@@ -231,7 +235,8 @@ def _named(reference: _Reference, resource: str) -> str:
 
 
 def _failed(event: AuditEvent, reference: _Reference, status: _Status, request: Request, resource: str) -> Sequence[Fact]:
-    verb, subresource = request.verb, reference.subresource
+    verb = request.verb
+    subresource = reference.subresource
     result = failure(
         "post" if subresource and verb == "create" else verb, status.code, status.reason, status.message, reference.name
     )
@@ -254,7 +259,8 @@ def _failed(event: AuditEvent, reference: _Reference, status: _Status, request: 
     if body.dry_run or is_dry_run(event.uri):
         return ()
     _note_preconditions(request, reference, body)
-    name, sent = _named(reference, resource), bytes(event.request_object)
+    name = _named(reference, resource)
+    sent = bytes(event.request_object)
     return (Outcome(request.ended, request, result, resource, name, "", body.target, subresource, sent),)
 
 
@@ -266,14 +272,16 @@ def _note_preconditions(request: Request, reference: _Reference, body: Body) -> 
 
 
 def _sighting(source: str, change: int, request: Request, resource: str, response: Document, content: bytes) -> Sighting:
-    metadata, kind = response.metadata, response.kind
+    metadata = response.metadata
+    kind = response.kind
     name = f"{metadata.namespace}/{metadata.name}"
     form = facts.PARTIAL if kind == "PartialObjectMetadata" else response.api_version
     sighting = Sighting(request.at, request.place, source, change, resource, name, metadata.uid, content, form, request)
     if metadata.generation:
         sighting.spec = crc32(response.spec)
     if kind == "Scale":
-        sighting.content, sighting.loss = b"", ()
+        sighting.content = b""
+        sighting.loss = ()
     return sighting
 
 
@@ -295,7 +303,8 @@ def _get(
         return (Outcome(request.ended, request, facts.FOUND, resource, _named(reference, resource)),)
     sighting = _sighting(facts.GET, facts.PRESENT, request, resource, response, content)
     if response.kind == "Table":
-        sighting.name, sighting.content = _named(reference, resource), b""
+        sighting.name = _named(reference, resource)
+        sighting.content = b""
         for row in read_rows(response, resource, request.place)[0][:1]:
             sighting = msgspec.structs.replace(row, source=facts.GET, request=request)
     if "resourceVersion=" in event.uri and (wanted := options_of(event.uri).get("resourceVersion")):
@@ -310,7 +319,8 @@ def _list(event: AuditEvent, reference: _Reference, request: Request, resource: 
     listing = listing_of(request, resource, "" if resource == "namespaces" else reference.namespace, options)
     metadata = response.metadata
     if "continue" in options or metadata.continue_ or metadata.remaining_item_count:
-        limit, token = version_of(options.get("limit", "")), options.get("continue", "")
+        limit = version_of(options.get("limit", ""))
+        token = options.get("continue", "")
         listing.page = Page(request.began, limit, token, metadata.continue_, metadata.remaining_item_count)
     if response.items:
         return listed(listing, items_in(response.items, resource, request.place, form_of(response)))
@@ -349,14 +359,17 @@ def _dry_run(
 def _write(
     reference: _Reference, request: Request, resource: str, response: Document, content: bytes, body: Body, code: int
 ) -> Sequence[Fact]:
-    verb, metadata = request.verb, response.metadata
+    verb = request.verb
+    metadata = response.metadata
     if verb == "create" and (reference.subresource or resource == "bindings"):
         result = facts.BOUND if body.target else facts.DELETING if body.is_eviction else facts.ACCEPTED
-        name, uid = f"{reference.namespace}/{reference.name}", body.uid or reference.uid
+        name = f"{reference.namespace}/{reference.name}"
+        uid = body.uid or reference.uid
         request.at, request.expected = 0, version_of(body.version)
         return (Outcome(request.ended, request, result, "pods", name, uid, body.target, reference.subresource or "binding"),)
     if verb == "create" or (code == 201 and request.at):
-        change, request.is_new = facts.ADDED, True
+        change = facts.ADDED
+        request.is_new = True
     else:
         if body is not NOTHING_SENT or reference.resource_version:
             _note_preconditions(request, reference, body)

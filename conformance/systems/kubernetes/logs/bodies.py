@@ -87,7 +87,8 @@ _created = msgspec.json.Decoder(_Created | None).decode
 _deletion = msgspec.json.Decoder(_DeleteOptions | None).decode
 _preconditions = msgspec.json.Decoder(Preconditions | None).decode
 _target = msgspec.json.Decoder(_Target).decode
-NOTHING_SENT, _NONE = Body(), Preconditions()
+NOTHING_SENT = Body()
+_NONE = Preconditions()
 
 
 def body_of(raw: Raw, verb: str) -> Body:

@@ -62,17 +62,22 @@ class ClientReader:
 
     def facts(self, place: int, line: ClientLine) -> Sequence[Fact]:
         """The facts in a line."""
-        verb, options, target = VERBS.get(line.method), options_of(line.path), target_of(line.path.partition("?")[0])
-        resource, short = target.resource, target.name or (line.name if verb == "create" else "")
+        verb = VERBS.get(line.method)
+        options = options_of(line.path)
+        target = target_of(line.path.partition("?")[0])
+        resource = target.resource
+        short = target.name or (line.name if verb == "create" else "")
         if verb is None or resource in ("", EVENTS) or target.subresource not in STORED_SUBRESOURCES:
             return ()
         if "watch" in options or is_dry_run(line.path):
             return ()
         wanted = line.preconditions or Preconditions()
-        at, expected = version_of(line.resource_version or ""), version_of(line.expected or wanted.resource_version or "")
+        at = version_of(line.resource_version or "")
+        expected = version_of(line.expected or wanted.resource_version or "")
         began, ended = sorted((line.t0.timestamp(), line.t1.timestamp()))  # the clock may have been set back
         request = Request(at, place, began, ended, self._clock, verb, facts.NO_ACTOR, expected, wanted.uid or "")
-        is_success, name = 200 <= (line.code or 0) < 300, f"{target.namespace}/{short}"
+        is_success = 200 <= (line.code or 0) < 300
+        name = f"{target.namespace}/{short}"
         if not short:
             if not (is_success and at and verb == "get"):
                 return ()
@@ -100,9 +105,12 @@ def _sighting(request: Request, line: ClientLine, resource: str, name: str, opti
     elif request.verb == "delete":
         sighting.change = facts.LEFT
     elif request.verb == "create" or line.code == 201:
-        sighting.change, request.is_new, request.expected = facts.ADDED, True, 0
+        sighting.change = facts.ADDED
+        request.is_new = True
+        request.expected = 0
     elif 0 != request.expected != request.at:
-        sighting.change, request.is_new = facts.MODIFIED, True
+        sighting.change = facts.MODIFIED
+        request.is_new = True
     return sighting
 
 
@@ -112,6 +120,7 @@ def target_of(path: str) -> Target:
     group, parts = ("", parts[2:]) if parts[0] == "api" else ("".join(parts[1:2]), parts[3:])
     namespace = ""
     if len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in ("status", "finalize"):
-        namespace, parts = parts[1], parts[2:]
+        namespace = parts[1]
+        parts = parts[2:]
     resource, name, subresource = [*parts, "", "", ""][:3]
     return Target(resource and resource_named(resource, group), namespace, name, subresource)

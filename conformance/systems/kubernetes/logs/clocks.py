@@ -15,7 +15,9 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import Request
 CLOCKS_DIFFER_S = 3.0
 """Clocks are assumed to differ by no more than this, unless the order of writes proves that they do."""
 
-_at, _began, _ended = attrgetter("at"), attrgetter("began"), attrgetter("ended")
+_at = attrgetter("at")
+_began = attrgetter("began")
+_ended = attrgetter("ended")
 
 
 def seconds_between(begin: str, end: str) -> float | None:
@@ -106,7 +108,9 @@ class Clocks:
     def take(self, request: Request) -> Request | None:
         """Take a response with a version. Returns a write with no later version that began after it on the same machine."""
         clock = self._active.get(request.clock) or self._active.setdefault(request.clock, self.all[request.clock])
-        responses, writes, ended = clock.responses, clock.writes, request.ended
+        responses = clock.responses
+        writes = clock.writes
+        ended = request.ended
         while responses and responses[-1].ended >= ended:
             responses.pop()
         if not responses or responses[-1].at != request.at:
@@ -121,7 +125,8 @@ class Clocks:
                     self.now = began
             self._previous = request
             if self._moment:
-                self._moment.before, self._moment = request, None
+                self._moment.before = request
+                self._moment = None
         return later
 
     def _out_of_order(self, clock: Clock, request: Request) -> Request | None:
@@ -139,7 +144,8 @@ class Clocks:
 
     def go_back(self) -> None:
         """Versions were given out twice, so that their order is not that of the writes."""
-        self.shown_s, self._went_back = 0.0, True
+        self.shown_s = 0.0
+        self._went_back = True
 
     def forget(self, at: int) -> None:
         """Drop the requests before a version."""
@@ -205,5 +211,6 @@ class Clocks:
 
     def is_within(self, seconds: float, begin: Moment, end: Moment) -> bool:
         """Whether the writes around two changes, if the logs have them, confirm that less time has passed between them."""
-        first, last = begin.after, end.before
+        first = begin.after
+        last = end.before
         return first is None or last is None or last.ended - first.began + self.margin(first.clock, last.clock) < seconds

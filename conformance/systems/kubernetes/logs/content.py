@@ -44,9 +44,11 @@ def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> I
     """The fields in which two sightings of a version differ."""
     if _is_part(first, second) or _is_part(second, first):
         return
-    one, other = _comparable(first), _comparable(second)
+    one = _comparable(first)
+    other = _comparable(second)
     if first_form != second_form and REDUCED in (first_form, second_form):
-        one, other = reduced(one), reduced(other)
+        one = reduced(one)
+        other = reduced(other)
         first_form, second_form = (form if form == PARTIAL else "" for form in (first_form, second_form))
     if first_form != second_form and ((first_form and second_form) or PARTIAL in (first_form, second_form)):
         # Conversion between API versions changes all but the metadata, and keeps in annotations what a version lacks.
@@ -80,7 +82,8 @@ _canonical = msgspec.json.Encoder(order="sorted").encode
 def differences(path: Path, one: Any, other: Any) -> Iterator[Difference]:
     """The fields in which two values differ."""
     if isinstance(one, dict | None) and isinstance(other, dict | None):
-        one, other = one or {}, other or {}
+        one = one or {}
+        other = other or {}
         for key in sorted(one.keys() | other.keys()):
             yield from differences((*path, key), one.get(key), other.get(key))
     elif isinstance(one, list) and isinstance(other, list) and len(one) == len(other):

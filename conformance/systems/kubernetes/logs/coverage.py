@@ -61,7 +61,8 @@ class Coverage:
         scope = self._scope(resource, name)
         if scope not in self._ahead:
             self._ahead[scope] = self._of(scope)[::-1]
-        ahead, spans = self._ahead[scope], self._open[scope]
+        ahead = self._ahead[scope]
+        spans = self._open[scope]
         while ahead and ahead[-1].begin < at:
             spans.append(ahead.pop())
         spans[:] = [span for span in spans if span.end >= at]

@@ -90,7 +90,8 @@ def is_stored(resource: str, difference: Difference) -> bool:
 
 def _differing_parts(body: Body, response: Document, request: Request) -> list[tuple[Path, Any, Any]]:
     """The parts that a write has sent, as merge patches, each with its path and its value in the object."""
-    sent, is_status = body.sent, request.subresource == "status"
+    sent = body.sent
+    is_status = request.subresource == "status"
     if not isinstance(sent, Sent):
         return list(_operations(sent or [], response, _STATUS if is_status else _ALL))
     if not is_status and sent.metadata and not sent.metadata.finalizers and _read_raw(sent) == _read_raw(response):
@@ -99,7 +100,8 @@ def _differing_parts(body: Body, response: Document, request: Request) -> list[t
     readers = _STATUS if is_status else _PARTS if sent.metadata is None else _ALL
     for path, read in readers.items():
         if (raw := read(sent)) and raw != (stored := read(response)):
-            wanted, value = _decode(raw), _decode(stored)
+            wanted = _decode(raw)
+            value = _decode(stored)
             if request.verb == "update" and path[-1] in ("labels", "data") and type(wanted) is type(value) is dict:
                 wanted = dict.fromkeys(value) | wanted  # an update clears what it omits
             found.append((path, wanted, value))
@@ -116,7 +118,8 @@ def _operations(operations: list[Operation], response: Document, parts: Readers)
     """The steps of a JSON patch that no later one overwrites."""
     changes = [each for each in operations if each.op != "test"]
     for number, operation in enumerate(changes, 1):
-        path, wanted = _path_of(operation.path), operation.value
+        path = _path_of(operation.path)
+        wanted = operation.value
         part = path[: 2 if path[:1] == ("metadata",) else 1]
         later = [_path_of(pointer) for each in changes[number:] for pointer in (each.path, each.from_) if pointer]
         if part in parts and not operation.from_ and not any(_overlap(path, each) for each in later):

@@ -12,7 +12,8 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import Fact, Malformed,
 from kubeproof.conformance.systems.kubernetes.logs.reading import Context
 from kubeproof.conformance.systems.kubernetes.logs.streams import EVERYTHING
 
-PUT, DELETE = (0, "PUT"), (1, "DELETE")
+PUT = (0, "PUT")
+DELETE = (1, "DELETE")
 
 
 class _KeyValue(Struct):
@@ -52,15 +53,20 @@ class EtcdReader:
 
     def facts(self, place: int, line: EtcdLine) -> Sequence[Fact]:
         """The facts in a line."""
-        stream, found = self._stream, []
+        stream = self._stream
+        found = []
         if line.from_revision:
             stream.shows_all = True
             if line.from_revision != stream.latest + 1:
                 stream.restart(line.from_revision - 1)
         for event in line.Events or line.events or ():
-            key, created, at = event.key, event.create_revision or 0, event.mod_revision
+            key = event.key
+            created = event.create_revision or 0
+            at = event.mod_revision
             if event.kv is not None:
-                key, created, at = event.kv.key.decode("utf-8", "replace"), event.kv.create_revision, event.kv.mod_revision
+                key = event.kv.key.decode("utf-8", "replace")
+                created = event.kv.create_revision
+                at = event.kv.mod_revision
             if event.type not in PUT + DELETE or not 0 < at < 1 << 63 or not 0 <= created <= at:
                 raise Malformed(place, "expected a PUT or DELETE with a mod_revision that is not below its create_revision")
             resource, name = object_of(key)
@@ -102,5 +108,6 @@ def object_of(key: str) -> tuple[str, str]:
             parts[0] += f".{group}"
     if (name := "/".join(parts[:2])) in SPECIAL:
         parts[:2] = [name]
-    resource, name = parts[0] if parts else "", "/".join(parts[1:])
+    resource = parts[0] if parts else ""
+    name = "/".join(parts[1:])
     return SPECIAL.get(resource, resource), name if "/" in name else f"/{name}"

@@ -79,7 +79,8 @@ class Export:
         self.boundary: Boundary | None = None
         self._path = path
         self._utf8 = codecs.getincrementaldecoder("utf-8")("replace")
-        self._text, self._at = "", 0
+        self._text = ""
+        self._at = 0
         self._line, self._counted = 1, 0
         """The line of the position up to which lines are counted."""
         self._waits_in_array: bool | None = None
@@ -145,7 +146,8 @@ class Export:
 
     def _object(self) -> Iterator[Record | None]:
         """The records in an object, and that object without them."""
-        line, fields = self._here(), {}
+        line = self._here()
+        fields = {}
         self._at += 1
         while self._next() != "}":
             name = self._value()
@@ -214,7 +216,9 @@ class Export:
         chunk = next(self.chunks, None)
         if chunk is not None:
             self._here()
-            self._text, self._at, self._counted = self._text[self._at :] + self._utf8.decode(chunk), 0, 0
+            self._text = self._text[self._at :] + self._utf8.decode(chunk)
+            self._at = 0
+            self._counted = 0
         return chunk is not None
 
 

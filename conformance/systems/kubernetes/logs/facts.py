@@ -13,13 +13,19 @@ from msgspec import Struct
 from kubeproof.conformance.systems.kubernetes.logs.objects import Lease
 
 # The types of change that a sighting leaves possible, as bits. Sightings of one version must have a type in common.
-ADDED, MODIFIED, DELETED = 1, 2, 4
+ADDED = 1
+MODIFIED = 2
+DELETED = 4
 PRESENT = ADDED | MODIFIED
 LEFT = MODIFIED | DELETED
 """The object has left a watch: it was deleted, or the selector no longer matches it."""
 
 # The sources of sightings.
-WRITE, GET, LIST, WATCH, ETCD = "write", "get", "list", "watch", "etcd"
+WRITE = "write"
+GET = "get"
+LIST = "list"
+WATCH = "watch"
+ETCD = "etcd"
 
 PARTIAL = "partial"
 """The form of a PartialObjectMetadata."""
@@ -122,9 +128,16 @@ class Listing(Struct, array_like=True, gc=False, tag=1):
 
 
 # The results of requests whose responses have no version.
-BOUND, DELETING, REMOVED, ACCEPTED = "bound", "deleting", "removed", "accepted"
-NOT_FOUND, EXISTS, CONFLICT, REJECTED = "not found", "exists", "conflict", "rejected"
-FOUND, UNKNOWN = "found", "unknown"
+BOUND = "bound"
+DELETING = "deleting"
+REMOVED = "removed"
+ACCEPTED = "accepted"
+NOT_FOUND = "not found"
+EXISTS = "exists"
+CONFLICT = "conflict"
+REJECTED = "rejected"
+FOUND = "found"
+UNKNOWN = "unknown"
 SUCCESSES = frozenset({BOUND, DELETING, REMOVED, ACCEPTED})
 
 

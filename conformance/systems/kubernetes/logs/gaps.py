@@ -127,7 +127,8 @@ class Completeness:
     """
 
     def __init__(self, clocks: Clocks, store: RecordedStore) -> None:
-        self._clocks, self._store = clocks, store
+        self._clocks = clocks
+        self._store = store
         self._first: float = 0
         self._last: float = inf
         self._last_common = 0

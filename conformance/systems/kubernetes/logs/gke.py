@@ -24,14 +24,17 @@ STATUSES = {
 
 def audit_event_of(entry: dict[str, Any]) -> dict[str, Any] | None:
     """None for the entries of other services, and for the start of a request. Raises ValueError."""
-    payload, operation = entry["protoPayload"], entry.get("operation") or {"last": True}
+    payload = entry["protoPayload"]
+    operation = entry.get("operation") or {"last": True}
     if payload.get("serviceName", "k8s.io") != "k8s.io" or not operation.get("last"):
         return None
-    verb, path = payload.get("methodName", "").rpartition(".")[2], payload.get("resourceName", "")
+    verb = payload.get("methodName", "").rpartition(".")[2]
+    path = payload.get("resourceName", "")
     # The query is not logged, so nothing tells what a list has selected.
     if verb in ("list", "watch") or (reference := _reference(path)) is None:
         return None
-    ended, caller = datetime.fromisoformat(entry.get("timestamp", "")), payload.get("requestMetadata") or {}
+    ended = datetime.fromisoformat(entry.get("timestamp", ""))
+    caller = payload.get("requestMetadata") or {}
     event = {
         "stage": "ResponseComplete",
         "verb": verb,

@@ -133,7 +133,8 @@ class History:
     """
 
     def __init__(self, clocks: Clocks, coverage: Coverage) -> None:
-        self.clocks, self.coverage = clocks, coverage
+        self.clocks = clocks
+        self.coverage = coverage
         self.count = self.too_late = 0
         self.lost_at: float | None = None
         self.went_back_at: float | None = None
@@ -157,8 +158,10 @@ class History:
 
     def append(self, version: Version) -> Version | None:
         """Add the next version, and find its object. Returns the last version of that object with content."""
-        at, life = version.at, version.life
-        resource, name = life.resource, life.name
+        at = version.at
+        life = version.life
+        resource = life.resource
+        name = life.name
         if at > self._numbered and resource != EVENTS:
             if at != self._numbered + 1:
                 self._gap = at - 1
@@ -185,7 +188,8 @@ class History:
                 known = before if before.object is not None else before.stand_in
                 if version.object is None:
                     version.stand_in = known
-        version.life, life.is_retired = life, False
+        version.life = life
+        life.is_retired = False
         until = at - 1 if version.change & DELETED else version.until
         if until > life.until:
             life.until, life.place = until, (version.listed or version.first).place
@@ -198,7 +202,8 @@ class History:
 
     def append_heartbeat(self, version: Version, before: Version) -> None:
         """Add the next version, as `append` would. It is an update of the one before, and nothing has read either."""
-        at, life = version.at, version.life
+        at = version.at
+        life = version.life
         if at != self._numbered + 1:
             self._gap = at - 1
         self._numbered = before.next_at = life.until = at
@@ -210,7 +215,8 @@ class History:
         self._recent.append(version)
 
     def _life_of(self, version: Version) -> Life:
-        new, before = version.life, version.before
+        new = version.life
+        before = version.before
         if before is not None and before.exists and version.is_direct and not (new.uid and before.life.uid):
             new, uid = before.life, new.uid  # etcd's events have no uid
             new.uid = new.uid or uid
@@ -244,7 +250,8 @@ class History:
     def trim(self) -> None:
         """Forget the oldest versions, and the times of their requests."""
         if len(self._recent) > REMEMBERED * 5 // 4:
-            old, self._recent = self._recent[:-REMEMBERED], self._recent[-REMEMBERED:]
+            old = self._recent[:-REMEMBERED]
+            self._recent = self._recent[-REMEMBERED:]
             for version in old:
                 version.before = None
             self._forgotten = max(self._forgotten, old[-1].at)
@@ -289,7 +296,8 @@ class History:
 
     def versions(self, resource: str, name: str, first: int) -> list[Version]:
         """The known versions of a name from the one that it had at a revision on."""
-        versions, version = [], self.latest[resource].get(name)
+        versions = []
+        version = self.latest[resource].get(name)
         while version is not None:
             versions.append(version)
             version = version.before if version.at > first else None

@@ -50,7 +50,8 @@ class Judge:
 
     def __init__(self, more_rules: Iterable[Callable[[Shared], Rule]], settings: Settings) -> None:
         self.context = Context(Clocks(), Streams(self._check_event), Processes(), Ordered("ended"), Audited())
-        self.history, self.findings = History(self.context.clocks, Coverage()), Findings()
+        self.history = History(self.context.clocks, Coverage())
+        self.findings = Findings()
         self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {})
         self.controllers = Controllers(self.shared, self.context.audited, settings)
         self._heartbeats = Heartbeats(self.shared)
@@ -128,7 +129,8 @@ class Judge:
 
     def _merge(self, sighting: Sighting) -> None:
         """Add a sighting to its version."""
-        request, at = sighting.request, sighting.at
+        request = sighting.request
+        at = sighting.at
         version = self._known(sighting) if self._open else None
         if version is None:
             life = Life(sighting.resource, sighting.name, sighting.uid)
@@ -147,7 +149,8 @@ class Judge:
                 if sighting.leg is not None and not sighting.change & DELETED:
                     version.holders += ((sighting.stream, sighting.leg),)
             if sighting.until > version.until:
-                version.until, version.listed = sighting.until, sighting
+                version.until = sighting.until
+                version.listed = sighting
         if request is None:
             return
         if sighting.loss is not None:
@@ -272,7 +275,8 @@ def _refine(version: Version, sighting: Sighting) -> None:
         version.life.resource = sighting.resource
     version.life.uid = version.life.uid or sighting.uid
     if 0 != version.change & sighting.change != version.change:
-        version.change, version.typed = version.change & sighting.change, sighting
+        version.change = version.change & sighting.change
+        version.typed = sighting
     if sighting.content and (
         not version.fullest.content or _FULLNESS.get(sighting.form, 2) > _FULLNESS.get(version.fullest.form, 2)
     ):

@@ -46,7 +46,8 @@ class Lines:
 
     def __init__(self, reader: Reader, streams: Streams, place: int, pass_on: Callable[[int, bytes], None]) -> None:
         kind: Any = type(reader)
-        self.reader, self._streams = reader, streams
+        self.reader = reader
+        self._streams = streams
         self.pass_on = pass_on
         self._decode: Callable[[bytes], Any] = kind.decode
         self._is_skipped: Callable[[bytes], object] = getattr(kind, "is_skipped", b"".__eq__)
@@ -58,7 +59,9 @@ class Lines:
     def read(self, block: bytes) -> list[Fact]:
         """Return the facts in the next lines. Raises Malformed."""
         lines = BytesIO(block).readlines()  # several times as fast as to split the block
-        decode, is_skipped, read = self._decode, self._is_skipped, self.reader.facts
+        decode = self._decode
+        is_skipped = self._is_skipped
+        read = self.reader.facts
         found: list[Fact] = []
         for place, line in enumerate(lines, self.place):
             if line == b"\n" or is_skipped(line):

@@ -69,7 +69,10 @@ Notice = Changed | Responded | Vanished | Listed | Renewed
 
 def announce_version(version: Version, request: Request | None, time: float, outcomes: Sequence[Outcome]) -> Changed:
     """Return the notice of a version."""
-    life, before, fullest, pod = version.life, version.before, version.fullest, version.object
+    life = version.life
+    before = version.before
+    fullest = version.fullest
+    pod = version.object
     return Changed(
         time=time,
         request=request,

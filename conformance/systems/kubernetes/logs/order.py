@@ -100,7 +100,8 @@ class Ordered(Generic[AnyFact]):
 
     def __init__(self, field: str, in_memory: float = RUN_BYTES) -> None:
         self._key = attrgetter(field)
-        self._capacity, self._run_bytes = in_memory, min(in_memory, RUN_BYTES)
+        self._capacity = in_memory
+        self._run_bytes = min(in_memory, RUN_BYTES)
         self._facts: list[AnyFact] = []
         self._batches: list[_Batch] = []
         self._spill: Spill | None = None
@@ -129,7 +130,8 @@ class Ordered(Generic[AnyFact]):
     def __iter__(self) -> Iterator[list[AnyFact]]:
         if self._facts:
             self._end_run()
-        batches, self._batches = self._batches, []
+        batches = self._batches
+        self._batches = []
         return _merge(batches, self._key)
 
     def _end_run(self) -> None:

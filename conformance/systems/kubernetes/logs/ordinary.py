@@ -34,7 +34,8 @@ def add_ordinary_logs(
 ) -> Judged:
     """Return the verdicts on all logs, and draw the ordinary ones on the timeline."""
     logs = components.finished(max((clock.latest for clock in judge.history.clocks.all), default=0.0) or None)
-    outcomes, needs = Outcomes(), dict[str, str]()
+    outcomes = Outcomes()
+    needs = dict[str, str]()
     if not logs and not found.events:
         needs = dict.fromkeys(list_concerned(components.unplaced), f"the lines have no times: {NO_TIMES}")
     doubt_unplaced(components.unplaced, outcomes)

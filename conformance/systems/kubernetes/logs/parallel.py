@@ -117,7 +117,8 @@ class ParallelReader:
             self._facts.add(self._lines.read(block))
 
     def _adopt(self, summary: _Summary, spill: Spill) -> None:
-        lines, audited = self._lines, self._context.audited
+        lines = self._lines
+        audited = self._context.audited
         actors = self._servers.replay(summary.journal)
         self._context.processes.merge(summary.processes, actors)
         audited.with_bodies |= summary.audited.with_bodies

@@ -20,7 +20,8 @@ class PolicyRule(NamedTuple):
     group: str = ""
 
     def __str__(self) -> str:
-        verbs, resources = ", ".join(self.verbs), ", ".join(self.resources)
+        verbs = ", ".join(self.verbs)
+        resources = ", ".join(self.resources)
         return f'{{level: RequestResponse, verbs: [{verbs}], resources: [{{group: "{self.group}", resources: [{resources}]}}]}}'
 
 

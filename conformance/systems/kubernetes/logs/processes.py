@@ -153,7 +153,8 @@ class Processes:
 
     def _same(self, number: int, lease: str) -> set[int]:
         """The candidates for a Lease that may be the process of an actor."""
-        actor, seen = self.actors[number], self._seen[lease]
+        actor = self.actors[number]
+        seen = self._seen[lease]
         same = {each for each in self._candidates(lease) if _may_be_one(actor, self.actors[each])}
         here = [each for each in same if self.actors[each].server == actor.server]
         if not all(len({self.actors[each].server for each in actors}) == 1 for actors in self.holders[lease].values()):

@@ -106,7 +106,8 @@ def _sightings(items: Sequence[Raw], resource: str, place: int, form: str) -> li
         content = bytes(item)
         document = document_in(f"items[{index}]", content, place)
         metadata = document.metadata
-        at, name = version_of(metadata.resource_version), f"{metadata.namespace}/{metadata.name}"
+        at = version_of(metadata.resource_version)
+        name = f"{metadata.namespace}/{metadata.name}"
         if at:
             found.append(
                 Sighting(at, place, facts.LIST, facts.PRESENT, resource, name, metadata.uid, content, form or form_of(document))
@@ -125,7 +126,8 @@ def listed(listing: Listing, items: Sequence[Sighting]) -> list[Listing | Sighti
 def listing_of(request: Request, resource: str, namespace: str, options: dict[str, str]) -> Listing:
     """A list, with the revisions that its options allow (Kubernetes, "API concepts: semantics for get and list")."""
     scope = Scope(namespace, options.get("labelSelector", ""), options.get("fieldSelector", ""))
-    wanted, match = version_of(options.get("resourceVersion", "")), options.get("resourceVersionMatch")
+    wanted = version_of(options.get("resourceVersion", ""))
+    match = options.get("resourceVersionMatch")
     is_latest = "resourceVersion" not in options and "continue" not in options
     is_exact = match == "Exact" or (match is None and options.get("limit", "0") != "0")
     return Listing(request.at, request.place, resource, None, scope, request if is_latest else None, wanted, wanted * is_exact)

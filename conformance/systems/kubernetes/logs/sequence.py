@@ -41,7 +41,9 @@ class Sequencer:
 
     def __init__(self, logs: History, add: Callable[[Version, Request | None], None], infer: Callable[[Outcome], None]) -> None:
         self.now = 0.0
-        self._logs, self._add, self._infer = logs, add, infer
+        self._logs = logs
+        self._add = add
+        self._infer = infer
         self._waiting: deque[_Waiting] = deque()
         self.untimed: list[_Waiting] = []
         """The versions since the last one that a request has certainly made."""
@@ -61,14 +63,16 @@ class Sequencer:
             waiting = self.untimed.pop()
             if waiting.time > request.ended:
                 waiting.time = request.began
-        until, clocks = self._responded - RESPONSE_S, self._logs.clocks
+        until = self._responded - RESPONSE_S
+        clocks = self._logs.clocks
         self._responded = clocks.now - CLOCKS_DIFFER_S - clocks.shown_s
         while self._waiting and self._waiting[0].time <= until:
             self._add_next()
 
     def take_version(self, version: Version) -> None:
         """Take the next version."""
-        request, before = version.write, version.before
+        request = version.write
+        before = version.before
         if request is not None and not request.sender:
             request = None
         if request is not None and request.verb == "delete" and before is not None and is_first_step_of_deletion(before):
@@ -119,7 +123,8 @@ class Sequencer:
 
     def _add_next(self) -> None:
         waiting = self._waiting.popleft()
-        version, time = waiting.version, waiting.time
+        version = waiting.version
+        time = waiting.time
         self._previous = self._revision or version.at
         self._revision = version.at
         if waiting.request is None:

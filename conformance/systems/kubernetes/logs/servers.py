@@ -50,7 +50,8 @@ class Servers:
     """Follows a log line by line. `number` is that of the current clock; `actors` has the number and name of each sender."""
 
     def __init__(self, clocks: Clocks, processes: Processes) -> None:
-        self._clocks, self._processes = clocks, processes
+        self._clocks = clocks
+        self._processes = processes
         self._clocks_seen = 0
         self._begin_clock()
 
@@ -76,13 +77,15 @@ class Servers:
     def add_actor(self, sender: Sender) -> tuple[int, str]:
         """Return the number and the name of a sender that `actors` lacks."""
         user_json, addresses_json, agent = sender
-        user, addresses = _user(user_json or b"{}"), _addresses(addresses_json or b"[]") or ()
+        user = _user(user_json or b"{}")
+        addresses = _addresses(addresses_json or b"[]") or ()
         if user.username == SERVER and user.uid and user.uid not in self._uids:
             self._uids.add(user.uid)
             clock = self._clock
             clock.restarts.append(self._quiet_since)
             clock.is_one = len(self._uids) == 1 and not clock.is_mixed
-        extra, product = user.extra or _Extra(), agent.partition("/")[0]
+        extra = user.extra or _Extra()
+        product = agent.partition("/")[0]
         credential = "".join(extra.credential[:1])
         # Tokens rotate while a process runs. Its pod and its certificate stay.
         token = credential if credential.startswith("JTI=") else ""

@@ -42,7 +42,10 @@ class Stream:
     """
 
     def __init__(self, number: int, name: str, resource: str, shows_all: bool, check: Check) -> None:
-        self.number, self.name, self.resource, self.shows_all = number, name, resource, shows_all
+        self.number = number
+        self.name = name
+        self.resource = resource
+        self.shows_all = shows_all
         self.declared_namespace = ""
         self.selectors: tuple[str, str] | None = None
         """Those for labels and for fields, if the recording names any."""
@@ -92,7 +95,8 @@ class Stream:
         self.removed = {}
         self.begin = self.latest = self.resumed = version
         self.bookmarked = self.bookmark_place = self.latest_place = 0
-        self.is_sorted, self.is_listed = version > 0, items is not None
+        self.is_sorted = version > 0
+        self.is_listed = items is not None
         self.is_initial = not version
 
     def interrupt(self) -> None:
@@ -101,14 +105,16 @@ class Stream:
         self.begin = 0
         self.is_listed = self.is_initial = False
         self.silent_since = self.overdue = None
-        self.objects, self.removed = {}, {}
+        self.objects = {}
+        self.removed = {}
 
     def resume(self, version: int) -> None:
         """A new watch delivers the changes after a version, again if it is an old one. Without one it begins with all objects."""
         if not version or version < max(self.latest, self.bookmarked):
             self.restart(version)
         else:
-            self.resumed, self.is_sorted = version, True
+            self.resumed = version
+            self.is_sorted = True
             self.begin = self.begin or version
 
     def bookmark(self, event: Sighting) -> None:
@@ -128,7 +134,8 @@ class Stream:
         """Check an event, and take it into account."""
         self.is_sorted = self.is_sorted or type_ in ("MODIFIED", "DELETED")
         self._check(self, type_, event)
-        key, delivered = (event.resource, event.name), Delivered(event.at, event.place, event.uid)
+        key = (event.resource, event.name)
+        delivered = Delivered(event.at, event.place, event.uid)
         self._note_namespaces((event.name,))
         self.objects.pop(key, None)
         self.removed.pop(key, None)

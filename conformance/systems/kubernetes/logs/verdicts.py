@@ -29,7 +29,8 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
     tenures: dict[str, list[Tenure]] = defaultdict(list)
     for tenure in judge.shared.tenures:
         tenures[tenure.lease].append(tenure)
-    timeline, found = Timeline(), _of_history(judge, files)
+    timeline = Timeline()
+    found = _of_history(judge, files)
     if components.paths:
         from kubeproof.conformance.systems.kubernetes.logs.ordinary import add_ordinary_logs  # Other logs need not wait for it.
 
@@ -41,7 +42,8 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
     leaders = [
         {"lease": each.lease, "holder": each.holder or None, "from": time_text(each.first.time)} for each in judge.shared.tenures
     ]
-    controllers, audited = judge.controllers, judge.context.audited
+    controllers = judge.controllers
+    audited = judge.context.audited
     with_bodies = audited.with_bodies - audited.without_bodies
     rules = missing_rules(found.not_judged, with_bodies) if files.have_audit_log else {}
     # A policy that logs some writes without bodies logs all others, too. So a kind without writes has had none.
@@ -71,7 +73,10 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
 
 def with_invariants(found: Judged, judge: Judge, files: Sources, names: Sequence[str]) -> Judged:
     """Add the verdicts on users' invariants. One that could not be checked is `unknown`, since the user has asked for it."""
-    findings, verdicts, violations, remarks = judge.findings, {}, [], [found.remark]
+    findings = judge.findings
+    verdicts = {}
+    violations = []
+    remarks = [found.remark]
     for name in names:
         violations += [_violation(Property(name, "", ""), each, files) for each in findings.found[name]]
         is_decided = name in findings.checked and name not in findings.obstacles

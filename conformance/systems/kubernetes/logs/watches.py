@@ -193,7 +193,8 @@ class StreamReader:
 
     def facts(self, place: int, raw: Raw) -> Sequence[Fact]:
         """The facts in a line."""
-        line, content = self._decode_line(raw), bytes(raw)
+        line = self._decode_line(raw)
+        content = bytes(raw)
         if line.object and not line.kind:
             return _event(self._stream, place, line.type or "", bytes(line.object))
         document = document_in("object", content, place)
@@ -205,7 +206,8 @@ class StreamReader:
         # kubectl prints an object that leaves the watch once more, with the version at which it has left.
         digest = hash(content.replace(b'"%d"' % event.at, b""))
         if self._printed.pop(event.uid, None) == digest:
-            event.change, event.content = facts.LEFT, b""
+            event.change = facts.LEFT
+            event.content = b""
         else:
             self._printed[event.uid] = digest
         if document.metadata.is_final:
@@ -236,7 +238,8 @@ def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
                 begun.append(line)
                 lines[at] = b""
             if begun and line.rstrip() == b"}":
-                lines[at], begun = b"".join(begun), []
+                lines[at] = b"".join(begun)
+                begun = []
         yield b"\n".join(lines)
     if begun:
         raise Incomplete("the last object is truncated and was skipped")
@@ -271,7 +274,8 @@ def _change(stream: Stream, place: int, type_: str, document: Document, content:
     metadata = document.metadata
     at = _require_version(document, place)
     resource = _resource_in(stream, document.api_version) or resource_of(document.kind, document.api_version)
-    name, form = f"{metadata.namespace}/{metadata.name}", form or form_of(document)
+    name = f"{metadata.namespace}/{metadata.name}"
+    form = form or form_of(document)
     event = Sighting(at, place, facts.WATCH, SELECTED_CHANGES[type_], resource, name, metadata.uid, content, form)
     event.stream, event.leg = stream.number, stream.leg
     if stream.shows_all and (stream.is_sorted or type_ != "ADDED"):

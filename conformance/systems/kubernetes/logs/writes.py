@@ -54,7 +54,10 @@ class Writes:
         skip: Callable[[str, str, Sequence[str]], None],
     ) -> None:
         assert isinstance(history.store, RecordedStore)
-        self._history, self._store, self._check, self._skip = history, history.store, check, skip
+        self._history = history
+        self._store = history.store
+        self._check = check
+        self._skip = skip
         self.completeness = Completeness(clocks, history.store)
         self._inferred: dict[str, Outcome] = {}
         """By UID, the response from which the latest version of an object is inferred."""
@@ -111,7 +114,9 @@ class Writes:
                     self.deleting_until = max(self.deleting_until, outcome.ended)
 
     def _add_version(self, version: Changed, request: facts.Request | None) -> None:
-        kind, key, old = version.resource, _key(version.name), None
+        kind = version.resource
+        key = _key(version.name)
+        old = None
         self.completeness.pass_version(version.at, version.time)
         if latest := self._store.latest[kind].get(key):
             old = latest.write.new
@@ -142,7 +147,9 @@ class Writes:
         return version.follows_whole and not self._store.is_unknown(version.resource, _key(version.name))
 
     def _add_change(self, version: Changed, request: facts.Request | None, old: Object, new: Object | None) -> None:
-        kind, name, outcome = version.resource, version.name, None
+        kind = version.resource
+        name = version.name
+        outcome = None
         if (rival := version.rival) is not None and request is not None and rival.sender and not request.is_new:
             is_deletion = Write("", kind, old, new).change in _DELETION
             request = rival if (rival.verb == "delete") == is_deletion else request
@@ -173,7 +180,8 @@ class Writes:
 
     def _add_without_content(self, version: Changed, request: facts.Request | None, old: Object | None) -> None:
         """etcd's events and reduced objects only say that something has changed. A response may say what."""
-        kind, key = version.resource, _key(version.name)
+        kind = version.resource
+        key = _key(version.name)
         outcomes = version.outcomes
         for outcome in [each for each in outcomes if each.result in _EFFECTS]:
             if old and not request and (new := _with_effect(old, outcome) or _marked(old, outcome, 0)) is not old:
@@ -189,7 +197,8 @@ class Writes:
 
     def _add_first(self, version: Changed, request: facts.Request | None, new: Object | None) -> None:
         """The object is older than the logs, or they lack its creation."""
-        kind, key = version.resource, _key(version.name)
+        kind = version.resource
+        key = _key(version.name)
         if request is not None or version.is_watched:
             self._skip_request(kind, request)
         should_be_known = kind in self._store.listed or self._store.is_created(IN, key[0])
@@ -210,7 +219,8 @@ class Writes:
         revision: int = 0,
         is_acknowledged: bool = True,
     ) -> None:
-        history, store = self._history, self._store
+        history = self._history
+        store = self._store
         if request is None:
             write = Write("", kind, old, new, NO_REQUEST, revision, history.now, False)
             write = write._replace(actor=self._presume_actor(write))

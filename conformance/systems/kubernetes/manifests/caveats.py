@@ -51,9 +51,11 @@ def why_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
 
 def assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[str, ...]:
     """What the verdicts rest on."""
-    inventory, problem = cluster.inventory, cluster.inventory.problem
+    inventory = cluster.inventory
+    problem = cluster.inventory.problem
     stages = [stage for each in events for stage in each]
-    names, kinds = {each for stage in stages for each in stage.events}, {each.ref.kind for each in inventory.workloads}
+    names = {each for stage in stages for each in stage.events}
+    kinds = {each.ref.kind for each in inventory.workloads}
     candidates = {
         "The scheduler's scores count, as if all nodes were equally loaded; of the best nodes it may take any.": problem.scores
         == "even",
@@ -78,7 +80,8 @@ def assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[st
 
 
 def _of_dependencies(cluster: Cluster) -> Iterator[str]:
-    inventory, dependencies = cluster.inventory, cluster.relations.dependencies
+    inventory = cluster.inventory
+    dependencies = cluster.relations.dependencies
     intercepting = dependencies.webhooks_of(inventory.workloads)
     if intercepting and not inventory.is_dump:
         yield "Webhooks are registered first in the event install, and after the installation in all others."
@@ -95,7 +98,8 @@ def _of_dependencies(cluster: Cluster) -> Iterator[str]:
 
 def not_modelled(inventory: Inventory) -> tuple[Note, ...]:
     """What the input has and the search leaves out."""
-    problem, notes = inventory.problem, []
+    problem = inventory.problem
+    notes = []
     foreign = Counter([each["kind"] for each in problem.objects if not is_built_in(each)])
     notes += [
         Note(None, f"{counted(count, 'object')} of the kind {kind}: their controller is not run")

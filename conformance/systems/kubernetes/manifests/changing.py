@@ -98,7 +98,8 @@ def derive_change(old: Release, new: Release) -> Change:
     """Return what applying the new version does to the references of pods, and to the replicas of autoscaled workloads."""
     deployed = {each.ref: each for each in old.objects}
     limits = autoscalers(new.objects)
-    written, resets = [], []
+    written = []
+    resets = []
     for each in new.objects:
         if each.ref not in limits or each.ref not in deployed or each.is_saved:
             continue
@@ -161,7 +162,8 @@ def note_server_side_apply(old: Release, new: Release) -> Iterator[str]:
 
 
 def _needs_other_nodes(old: Json, new: Json) -> bool:
-    before, after = template_of(old), template_of(new)
+    before = template_of(old)
+    after = template_of(new)
     if not before or not after:
         return False
     has_more = old["spec"].get("replicas", 0) > new["spec"].get("replicas", 0)
@@ -223,7 +225,8 @@ def _find_pruned(old: Release, new: Release) -> set[Ref]:
 
 
 def _find_missing(old: Release, new: Release) -> Iterator[Missing]:
-    pruned, before = _find_pruned(old, new), _find_users(old.objects)
+    pruned = _find_pruned(old, new)
+    before = _find_users(old.objects)
     for reference in before | _find_users(new.objects):
         target = reference.target
         if not reference.key:

@@ -25,7 +25,8 @@ class Diverged(Exception):
 
     def __init__(self, index: int, key: str) -> None:
         super().__init__(index, key)
-        self.index, self.key = index, key
+        self.index = index
+        self.key = key
 
     def __str__(self) -> str:
         return f"step {self.index + 1} ({self.key}) is not possible"
@@ -33,7 +34,8 @@ class Diverged(Exception):
 
 def counterexample(search: Search, event: str, finding: Finding, path: Path) -> Counterexample:
     """The steps along a path that a search has found."""
-    run, canonical = _Run(search, event), search.world.topology.canonical
+    run = _Run(search, event)
+    canonical = search.world.topology.canonical
     for stage, states in enumerate(path):
         if stage:
             run.begin_next()
@@ -62,7 +64,8 @@ def walk(
 
     Raises Diverged, InvalidInput and LimitReached.
     """
-    cluster, members = Cluster(problem), {Ref(*each) for each in group}
+    cluster = Cluster(problem)
+    members = {Ref(*each) for each in group}
     if name in HAZARDS and not keys:
         hazards = find_counterexamples(cluster.inventory, event, name)
         return next((each for each in hazards if each.violation.subject == subject), None)
@@ -88,7 +91,9 @@ class _Run:
     """Steps from the first state on."""
 
     def __init__(self, search: Search, event: str) -> None:
-        self._search, self._event, self._stage = search, event, 0
+        self._search = search
+        self._event = event
+        self._stage = 0
         self.narration = Narration(search.world, search.first, search.first_pods)
         self._start = self.narration.placement()
         self._steps: list[Step] = []
@@ -120,7 +125,8 @@ class _Run:
 
     def ended(self, finding: Finding) -> Counterexample | None:
         """The counterexample, if the property fails now."""
-        world, loop = self._search.world, self.loop() if finding == RESTLESS else None
+        world = self._search.world
+        loop = self.loop() if finding == RESTLESS else None
         if finding == RESTLESS:
             violation = None if loop is None or self._can_rest() else self._restless(loop)
         else:

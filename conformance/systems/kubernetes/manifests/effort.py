@@ -22,7 +22,9 @@ class Effort:
 
     def __init__(self, limits: Limits) -> None:
         self._limits = limits
-        self._spent, self._next_check, self._end = 0, 0, inf
+        self._spent = 0
+        self._next_check = 0
+        self._end = inf
         self._has_grace = False
 
     def allow(self, units: float) -> None:

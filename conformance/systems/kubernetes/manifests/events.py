@@ -53,7 +53,9 @@ PARTS_MAX = 100
 
 def parse_event(text: str) -> tuple[Stage, ...]:
     """The stages of an event, of which the first is the installation. Raises InvalidInput."""
-    stages, history, count = [INSTALL], [INSTALLED], 0
+    stages = [INSTALL]
+    history = [INSTALLED]
+    count = 0
     parts = [[name.strip() for name in part.split("+")] for part in text.split(",")]
     if sum(map(len, parts)) > PARTS_MAX:
         raise InvalidInput("--event", None, f"expected at most {PARTS_MAX} events in one, got {sum(map(len, parts)):,}")

@@ -57,7 +57,8 @@ class Examiner:
         return Cluster(*self._arguments[:2])
 
     def __call__(self, order: tuple[Task, int]) -> tuple[Task, Examination]:
-        (task, units), (_, limits, reductions) = order, self._arguments
+        (task, units) = order
+        (_, limits, reductions) = self._arguments
         try:
             limits.check()
         except LimitReached as limit:
@@ -125,7 +126,8 @@ class _Campaign:
 
     def conclude(self) -> Exploration:
         """Return what is known of the events of this start."""
-        cluster, outcomes = self._examiner.cluster, []
+        cluster = self._examiner.cluster
+        outcomes = []
         for event, reason in self._impossible.items():
             outcome = Outcome(event, {}, reasons=(reason,)) if reason else self.plan.outcome(event)
             marked = [replace(each, is_at_minimum=self._start.is_at_minimum) for each in outcome.counterexamples]
@@ -205,7 +207,8 @@ class _Plan:
         self._shared: dict[str, dict[Ref, list[Task]]] = {}
         """For each event the Services of several groups, with the tasks of those."""
         # Pods of other controllers stay load unless they can be preempted, or an invariant can see them.
-        priorities, sees_all = cluster.demand.priorities, bool(cluster.inventory.problem.invariants)
+        priorities = cluster.demand.priorities
+        sees_all = bool(cluster.inventory.problem.invariants)
         highest = max([each for workload, some in priorities.items() if not workload.is_load for each in some], default=0)
         involved = [each for each in self._workloads if sees_all or not each.is_load or min(priorities[each]) < highest]
         for event in events:
@@ -273,7 +276,8 @@ class _Plan:
         together = None if whole in apart else self._known.get(whole)
         everything = [*apart.values(), *[together] * bool(together)]
         if together and not together.unfinished:
-            apart, together = {whole: together}, None
+            apart = {whole: together}
+            together = None
         counterexamples, unknown, reasons = self._judged(apart, together)
         excuses = [excuse(self._inventory, event, each.violation) for each in counterexamples]
         counterexamples = [each for each, loss in zip(counterexamples, excuses, strict=True) if loss is None]
@@ -288,7 +292,8 @@ class _Plan:
         outages = dict.fromkeys([ref for each in apart.values() for ref in each.outages])
         notes = [Note(ref, f"{ref} has a single pod, so it can be without a ready one") for ref in outages]
         counterexamples.sort(key=lambda each: [*order].index(each.violation.property))
-        states, seconds = sum(each.states for each in everything if each), sum(each.seconds for each in everything if each)
+        states = sum(each.states for each in everything if each)
+        seconds = sum(each.seconds for each in everything if each)
         losses = dict.fromkeys([*[loss for each in apart.values() for loss in each.losses], *filter(None, excuses)])
         is_blocked = "upgrade" in event and "drain_ends" in violated and len(apart) > 1
         return Outcome(

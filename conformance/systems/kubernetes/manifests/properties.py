@@ -63,7 +63,8 @@ BITS = 20
 
 def applicable(scope: Scope) -> list[str]:
     """The properties that an event may be able to break in a group."""
-    group, stages = scope.group, scope.stages
+    group = scope.group
+    stages = scope.stages
     pods = [pod for each in group.workloads if not each.is_load for pod in scope.inventory.samples[each]]
     applies = {
         "available": len(stages) > 1 and bool(group.services),
@@ -92,7 +93,9 @@ class Judge:
     """Finds the violations in the states of a world."""
 
     def __init__(self, world: World, reconciling: Reconciling) -> None:
-        self._world, self._reconciling, self._group = world, reconciling, world.group
+        self._world = world
+        self._reconciling = reconciling
+        self._group = world.group
         self._ready, self._broken = Memo(self._ready_on), Memo(self._broken_promises)
         self._invariants = world.inventory.problem.invariants
         self._is_strict = world.inventory.problem.strict
@@ -101,7 +104,8 @@ class Judge:
 
     def begin(self, state: State, stage: Stage) -> State:
         """The state in which a stage begins, after the one before it has come to rest."""
-        world, group = self._world, self._group
+        world = self._world
+        group = self._group
         pods = [(world.templates.of(pod), pod & PHASE in (READY, AVAILABLE) and world.hosts.phase(state, place) < DEAD)
                 for pod, place in world.hosts.pods(state) if pod & PHASE < TERMINATING]  # fmt: skip
         healthy = Counter([number for template, is_ready in pods if is_ready for number in template.budgets])
@@ -182,7 +186,8 @@ class Judge:
 
     def _broken_promises(self, key: tuple[Promise, int]) -> list[Violation]:
         promise, counts = key
-        group, broken = self._group, []
+        group = self._group
+        broken = []
 
         def ready(number: int) -> int:
             return counts >> BITS * number & (1 << BITS) - 1
@@ -214,11 +219,13 @@ class Judge:
                 yield Violation(each.name, None, (), f"the invariant {each.name} is false")
 
     def _unfinished(self, state: State, number: int, pods: Pods, rejection: str) -> str:
-        world, ref = self._world, self._group.workloads[number].ref
+        world = self._world
+        ref = self._group.workloads[number].ref
         if not state.workloads[number]:
             return ""
         spec = world.controllers.objects[state.workloads[number][0]]["spec"]
-        strategy, source = spec.get("updateStrategy", {}), source_of(spec["template"])
+        strategy = spec.get("updateStrategy", {})
+        source = source_of(spec["template"])
         if spec.get("paused") or strategy.get("type") == "OnDelete":
             return ""
         living = [pod for pod, place in pods if world.hosts.phase(state, place) < DEAD]
@@ -240,7 +247,8 @@ class Judge:
 
     def _unplaced(self, state: State, number: int, pods: Pods) -> str:
         """What keeps a pod from running. Pods that are lost with their volumes come last, and only in a strict problem."""
-        world, ref = self._world, self._group.workloads[number].ref
+        world = self._world
+        ref = self._group.workloads[number].ref
         claims = find_lost_claims(world, state, self._tied[number])
         lost = [(pod, place) for pod, place in pods if not claims.isdisjoint(world.templates.of(pod).claims)] if claims else []
         problem = self._waiting(state, ref, [each for each in pods if each not in lost])
@@ -253,7 +261,8 @@ class Judge:
     def _waiting(self, state: State, ref: Ref, pods: Pods) -> str:
         world = self._world
         for pod, place in pods:
-            phase, is_dead = pod & PHASE, world.hosts.phase(state, place) >= DEAD
+            phase = pod & PHASE
+            is_dead = world.hosts.phase(state, place) >= DEAD
             if phase >= TERMINATING or (is_dead and ref.kind == "DaemonSet"):
                 continue
             obstacles = world.templates.get_obstacles(state, pod)

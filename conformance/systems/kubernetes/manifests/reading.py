@@ -124,7 +124,8 @@ def read_inputs(
         raise InvalidInput(option, None, "expected either this option or Nodes in the input, got both")
     if not has_nodes:
         said += ["the input has no Nodes, so its pods are placed anew"] * any(map(_is_placed, (*new, *old)))
-        new, old = _unplaced(new), _unplaced(old)
+        new = _unplaced(new)
+        old = _unplaced(old)
     _require_predecessors(old, new)
     refs = {each.ref for each in new}
     # What a cluster has stays when new manifests are applied to it. Its pods are only where the exploration starts.
@@ -143,7 +144,8 @@ def read_inputs(
         said += describe_change(change, *releases)
     if not has_nodes:
         machines, sentences = invented(nodes, [*find_demanding(old, new)])
-        shared, said = [*machines, *shared], [*sentences, *said]
+        shared = [*machines, *shared]
+        said = [*sentences, *said]
     objects = [
         *shared,
         *[each for each in kept if not (each.kind.name in OF_NODES[:3] and dumps.controller_of(each.value))],

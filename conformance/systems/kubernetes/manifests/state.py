@@ -158,7 +158,8 @@ class Hosts:
         """The state after some changes of pods."""
         if len(changes) > SINGLE_CHANGES_MAX:
             return self._change_at_once(state, changes)
-        nodes, waiting = [*state.nodes], state.waiting
+        nodes = [*state.nodes]
+        waiting = state.waiting
         for _, source, before, target, after, _ in changes:
             if source == target != NOWHERE:
                 nodes[source] = self._changed[nodes[source], before, after]

@@ -22,7 +22,9 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import (
 )
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 
-NO_PROBE, NO_PRE_STOP, JOB_BEHIND_SERVICE = "no_readiness_probe", "no_pre_stop", "job_behind_service"
+NO_PROBE = "no_readiness_probe"
+NO_PRE_STOP = "no_pre_stop"
+JOB_BEHIND_SERVICE = "job_behind_service"
 HAZARDS = {
     NO_PROBE: "has no readiness probe, so a new pod gets requests before it can serve them",
     NO_PRE_STOP: "has no preStop hook, so a deleted pod may stop while it still gets requests",

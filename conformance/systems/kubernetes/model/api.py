@@ -70,7 +70,8 @@ class Sent(NamedTuple):
     @classmethod
     def of(cls, request: Request, server: int = 0, now: float = START) -> Sent:
         """A request as a value."""
-        kind, agent = request.headers.get("content-type", ""), request.headers.get("user-agent", "")
+        kind = request.headers.get("content-type", "")
+        agent = request.headers.get("user-agent", "")
         return cls(request.method, request.url, request.body.decode(), kind, agent, server, now)
 
     def request(self) -> Request:
@@ -257,7 +258,8 @@ class _Running:
     """The store and the API server that serves a request. `made` are the writes that it makes."""
 
     def __init__(self, api: Api, state: Stored, sent: Sent) -> None:
-        self._api, self._now = api, sent.now
+        self._api = api
+        self._now = sent.now
         self.made: list[Changes] = []
         first = dict(api.first)
         log = list(state.log)
@@ -265,8 +267,10 @@ class _Running:
             first |= dict(log.pop())  # type: ignore[arg-type]
         number = next(each for each in range(1, 1000) if not any(uid(each) in (data or "") for data in _all(first, log)))
         self.context = Context(timestamp(self._now), Numbers(number), bugs=api.bugs)
-        self._store, self._lags = _store(first), bool(sent.server)
-        self._sent, self._meanwhile = sent, list[Sent]()
+        self._store = _store(first)
+        self._lags = bool(sent.server)
+        self._sent = sent
+        self._meanwhile = list[Sent]()
         begins = 0 if sent.server else state.restarted
         writes: list[tuple[tuple[StoreEvent, ...], int]] = []
         for number in range(len(log) + 1):
@@ -316,7 +320,8 @@ class _Running:
 
     def _answer(self, request: StoreRequest) -> StoreResponse | StoreError:
         if self._meanwhile and len(self.made) == self._sent.after:
-            others, self._meanwhile = self._meanwhile, []
+            others = self._meanwhile
+            self._meanwhile = []
             for sent in others:
                 self.handle(sent)
         applied = self._store.do(request, 0)
@@ -334,7 +339,8 @@ class View:
     """The objects of a state, as the newest writes have left them."""
 
     def __init__(self, api: Api, state: Stored) -> None:
-        self._first, self._log = api.first, state.log
+        self._first = api.first
+        self._log = state.log
 
     def all(self, kind: str) -> list[Object]:
         """The objects of a kind, named as for kubectl: pods, or shops.example.com."""

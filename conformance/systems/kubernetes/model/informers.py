@@ -17,7 +17,9 @@ from kubeproof.impl.apiserver.watch import Event as WatchEvent
 
 Program = TypeVar("Program", bound=Any)
 """A state that has its pending events in `pending`."""
-SEE, START, BREAK = "see", "start", "watch breaks"
+SEE = "see"
+START = "start"
+BREAK = "watch breaks"
 
 Pending = tuple[tuple[Seen, ...], ...]
 """For each watch the events that are announced, but not seen."""

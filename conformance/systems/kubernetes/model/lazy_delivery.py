@@ -64,7 +64,9 @@ class LazyDelivery(Program):
         return self._after(state, changes), event._replace(argument=argument)
 
     def do(self, state: Any, event: Event) -> Work:
-        work, answer, has_written = self.program.do(state, event), None, False
+        work = self.program.do(state, event)
+        answer = None
+        has_written = False
         while True:
             try:
                 call = work.send(answer)

@@ -69,7 +69,8 @@ class Leases(Program):
         return Done(_silenced(state, str(event.argument), str(event.argument)))
 
     def serve(self, state: tuple[Lock, ...], request: Ask) -> Done:
-        lock, own = state[request.lock], request.request.identity
+        lock = state[request.lock]
+        own = request.request.identity
         is_own = lock.record is not None and lock.record.holder_identity == own
         served = lease.step(LeaseState(lock.record, OWN if is_own else OTHER), request.request)
         assert served is not None
@@ -168,7 +169,8 @@ def acquired(identity: str, lock: int) -> Generator[Call, Any, bool]:
 
 def renewed(identity: str, lock: int) -> Generator[Call, Any, bool]:
     """Let a leader renew its Lease. If somebody else has it, every attempt fails until the deadline."""
-    elector, (state, outputs) = Elector(identity, OPTIONS), _renewing(identity)
+    elector = Elector(identity, OPTIONS)
+    (state, outputs) = _renewing(identity)
     while request := _request(outputs):
         heard: Heard = yield Call(LEASES, Ask(lock, request))
         state, outputs = _taken(elector, state, heard.answer)
@@ -178,7 +180,8 @@ def renewed(identity: str, lock: int) -> Generator[Call, Any, bool]:
 @cache
 def _renewing(identity: str) -> tuple[ElectorState, tuple[Output, ...]]:
     """An elector that has led for a while, and the next renewal."""
-    elector, stored = Elector(identity, OPTIONS), LeaseState()
+    elector = Elector(identity, OPTIONS)
+    stored = LeaseState()
     state, outputs = _taken(elector, elector.initial(), Signal.START)
     while request := _request(outputs):
         served = lease.step(stored, request)

@@ -149,7 +149,8 @@ class Manager(Program):
         return self.controllers(self.outside.restore(state.outside))
 
     def _start(self, state: Managing, server: int, now: float) -> Work:
-        workers, pending = Workers(self._controllers(state), self.bugs), []
+        workers = Workers(self._controllers(state), self.bugs)
+        pending = []
         for path, resource in self.watched.items():
             new = yield from opened(path, at_the_start(self.bugs), server, now)
             workers.observe(resource, News([*map(watch_event, new.first)], True, self._version(new)), now)

@@ -47,7 +47,8 @@ def narrate(
 
 
 def _sentence(system: Programs, before: tuple[Local, ...], action: Action, busy: Callable[[Suspended], str]) -> str:
-    name, (component, event, _) = system.names[action.component], action.taken[0]
+    name = system.names[action.component]
+    (component, event, _) = action.taken[0]
     assert isinstance(event, Event)
     if event.name == "pause" and event.argument:
         return f"{_actor(str(event.argument))} is paused, and its Lease expires"
@@ -75,7 +76,8 @@ def _actor(name: str) -> str:
 
 
 def _happening(event: Event) -> str:
-    name, argument = event.name.removesuffix(LATELY), event.argument
+    name = event.name.removesuffix(LATELY)
+    argument = event.argument
     if name.startswith("cache sees a write") and isinstance(argument, tuple):
         return (
             f"number {argument[0] + 1}, which lags, receives write {argument[1] + 1}{' again' if name.endswith('again') else ''}"
@@ -100,7 +102,8 @@ def _observed(state: Any, event: Event) -> str:
 def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iterator[Clause]:
     """Yield every change of a stored object, every rejected write, and the reads of a step that has neither."""
     at = system.names.index(API)
-    api, state = system.programs[at], before[at]
+    api = system.programs[at]
+    state = before[at]
     assert isinstance(api, Api)
     found: list[Any] = []
     reads: list[Any] = []

@@ -114,14 +114,16 @@ class Suspended(NamedTuple):
     is_late: bool = False
 
 
-GO_ON, LATELY = Event("go on"), ", late"
+GO_ON = Event("go on")
+LATELY = ", late"
 
 
 class Programs:
     """The system. With a budget LATE, an event may stop before each of its writes until it goes on, or until a crash."""
 
     def __init__(self, programs: Mapping[str, Program], *, has_late_writes: bool = False) -> None:
-        self.names, self.programs = tuple(programs), tuple(programs.values())
+        self.names = tuple(programs)
+        self.programs = tuple(programs.values())
         self._has_late_writes = has_late_writes
         self._observed: dict[tuple[int, Hashable, Hashable, bool, bool], tuple[Hashable | None, bool]] = {}
         self._done: dict[tuple[int, Suspended], tuple[Call | Done | None, bool]] = {}

@@ -94,7 +94,10 @@ class SchedulerProgram(Program):
             return (yield from self._start())
         assert isinstance(state, Scheduling)
         scheduler = Scheduler.restore(state.scheduler, api.START, self.configuration, self.bugs)
-        calls, pending, argument, now = state.calls, state.pending, event.argument, api.START
+        calls = state.calls
+        pending = state.pending
+        argument = event.argument
+        now = api.START
         match event.name:
             case "see":
                 assert isinstance(argument, int)
@@ -119,7 +122,8 @@ class SchedulerProgram(Program):
                 (number, sent), *others = calls
                 got: Got = yield Call(API, sent, is_write=sent.method != "GET")
                 response = Response(got.code, got.body) if event.name == "request" else None
-                calls, new = tuple(others), scheduler.receive(number, response, now)
+                calls = tuple(others)
+                new = scheduler.receive(number, response, now)
         while new and not self.waits:
             number, request = new.pop(0)
             got = yield Call(API, Sent.of(request), is_write=request.method != "GET")
@@ -133,7 +137,8 @@ class SchedulerProgram(Program):
         return announced(state, self.paths, change, self.lag if can_wait else None, is_normalized=self.is_normalized)
 
     def _start(self) -> Work:
-        scheduler, pending = Scheduler(self.configuration, self.bugs), []
+        scheduler = Scheduler(self.configuration, self.bugs)
+        pending = []
         calls: list[SchedulerCall] = []
         for kind, path in self.watched.items():
             begun = yield from opened(path, NEWEST_STATE, 0, api.START)

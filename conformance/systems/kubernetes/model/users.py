@@ -45,7 +45,8 @@ class User(Program):
             yield from (Event("send", after) for after in (range(WRITES_MAX) if others else (0,)))
 
     def do(self, state: Answers, event: Event) -> Work:
-        request, after = self.requests[len(state)], event.argument
+        request = self.requests[len(state)]
+        after = event.argument
         assert isinstance(after, int)
         sent = request if isinstance(request, Sent) else request(state)
         now = api.START + ((yield Call(CLOCK, None)) if self.has_clock else 0)

@@ -148,10 +148,12 @@ def _idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[t
     old, new = (_taints(before), _taints(after)) if kind == "Node" else ([], [])
     yield from _set_idioms(old, new, Clause("taint", target, "with {}"), Clause("untaint", target, "({})"), "spec.taints")
     old, new = (finalizers or [] for finalizers in both("metadata", "finalizers"))
-    added, removed = Clause("add", "finalizer {}", f"to {target}"), Clause("remove", "finalizer {}", f"from {target}")
+    added = Clause("add", "finalizer {}", f"to {target}")
+    removed = Clause("remove", "finalizer {}", f"from {target}")
     yield from _set_idioms(old, new, added, removed, "metadata.finalizers")
     old, new = ([named(each["kind"], each["name"]) for each in owners or ()] for owners in both("metadata", "ownerReferences"))
-    adopted, released = Clause("adopt", target, "for {}"), Clause("release", target, "from {}")
+    adopted = Clause("adopt", target, "for {}")
+    released = Clause("release", target, "from {}")
     yield from _set_idioms(old, new, adopted, released, "metadata.ownerReferences")
     old, new = both("spec", "holderIdentity")
     if kind == "Lease" and (old or new):
@@ -164,7 +166,8 @@ def _set_idioms(
     old: list[str], new: list[str], added: Clause, removed: Clause, field: str
 ) -> Iterator[tuple[Clause, tuple[str, ...]]]:
     """Yield the write that has only added members to a list, or only removed some. They replace `{}` in it."""
-    more, fewer = [each for each in new if each not in old], [each for each in old if each not in new]
+    more = [each for each in new if each not in old]
+    fewer = [each for each in old if each not in new]
     if bool(more) != bool(fewer):
         write, members = (added, listed(more)) if more else (removed, listed(fewer))
         yield Clause(*[part.replace("{}", members) for part in write]), (field,)
@@ -182,7 +185,8 @@ def _changes(before: Any, after: Any, path: str) -> Iterator[tuple[str, Any, Any
     """Yield each field that differs, with both values. Members of lists are identified by name or type where they have one."""
     if before == after:
         return
-    old, new = _members(before), _members(after)
+    old = _members(before)
+    new = _members(after)
     if old is None or new is None:
         yield path, before, after
         return

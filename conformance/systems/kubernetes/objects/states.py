@@ -75,7 +75,8 @@ class Store:
     def add(self, number: int, write: Write) -> Version:
         """Add the next version. If its object cannot be read, nothing has changed."""
         _, kind, old, new = write[:4]
-        latest, metadata = self.latest[kind], (new or old or {})["metadata"]
+        latest = self.latest[kind]
+        metadata = (new or old or {})["metadata"]
         key = metadata.get("namespace", ""), metadata["name"]
         previous = latest.get(key)
         version = Version(number, write, key, previous)
@@ -115,10 +116,12 @@ class Store:
 
     def forget(self, version: Version) -> None:
         """Forget what an object was before a version, since no state is that old any more."""
-        previous, version.previous = version.previous, None
+        previous = version.previous
+        version.previous = None
         if previous is not None and previous.entries is version.entries:
             return
-        write, key = version.write, version.key
+        write = version.write
+        key = version.key
         latest = self.latest[write.kind]
         for entry in previous.entries - version.entries if previous else ():
             keys = self.index[entry]
@@ -172,7 +175,9 @@ class Objects:
     __slots__ = ("_changes", "_store", "number")
 
     def __init__(self, changes: Mapping[str, Mapping[Key, Object | None]] = {}, store: Store | None = None, number: int = 0):
-        self._changes, self._store, self.number = changes, store or Store(), number
+        self._changes = changes
+        self._store = store or Store()
+        self.number = number
 
     def all(self, kind: str, its_namespace: str | None = None) -> list[Object]:
         """Return the objects of a kind, or those of one namespace, in the order of their creation."""
@@ -268,7 +273,9 @@ class Objects:
         return self._read(kind, self._store.index.get((kind, index, value), ()))
 
     def _read(self, kind: str, keys: Iterable[Key]) -> list[Object]:
-        latest, number, changes = self._store.latest[kind], self.number, self._changes.get(kind, {})
+        latest = self._store.latest[kind]
+        number = self.number
+        changes = self._changes.get(kind, {})
         values = []
         for key in keys:
             version: Version | None = latest[key]

@@ -10,7 +10,8 @@ from kubeproof.impl.apiserver.messages import Request
 
 CREATES, BINDS, UPDATES, DELETES, REMOVES = "creates", "binds", "updates", "deletes", "removes"
 """The changes of an object. Its deletion begins with DELETES, which may also end it. Otherwise REMOVES ends it."""
-SCHEDULER, KUBELET = "kube-scheduler", "kubelet"
+SCHEDULER = "kube-scheduler"
+KUBELET = "kubelet"
 MANAGERS = ("kube-controller-manager", "cloud-controller-manager")
 WORKLOADS = {
     "replicaset-controller": "replicasets",
@@ -53,7 +54,8 @@ class Write(NamedTuple):
     @property
     def change(self) -> str:
         """One of CREATES, BINDS, UPDATES, DELETES and REMOVES."""
-        old, new = self.old, self.new
+        old = self.old
+        new = self.new
         if old is None:
             return CREATES
         if new is None:

@@ -57,7 +57,8 @@ class Admission(OfStore):
         return {spec.Namespace: namespaces, spec.Slot: slots, spec.Record: [slot.record for slot in slots]}
 
     def rigid(self, elements: Elements) -> Tuples:
-        slots, namespaces = elements[spec.Slot], {name(value): uid(value) for value in self.versions("namespaces")}
+        slots = elements[spec.Slot]
+        namespaces = {name(value): uid(value) for value in self.versions("namespaces")}
         needs = [(uid(write.value), slot) for write in self.writes for slot in slots if _needs(write, slot)]
         within = {uid(write.value): namespace(write.value) for write in self.writes}
         return {
@@ -80,7 +81,8 @@ class Admission(OfStore):
         }
 
     def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
-        self._server, self._admitted = step.sent.server if step.sent else 0, set()
+        self._server = step.sent.server if step.sent else 0
+        self._admitted = set()
         for write in writes:
             self._note_holders(write)
         yield from super().follow(writes, step)
@@ -99,7 +101,8 @@ class Admission(OfStore):
             self._holders |= dict.fromkeys(needed.values(), uid(write.value))
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        written, server = uid(write.value), {"s": self._server}
+        written = uid(write.value)
+        server = {"s": self._server}
         holders = {slot: self._holders[write.revision, slot] for slot in _gained(write)}
         for each in [*holders.values(), written] if write.creates else holders.values():
             if each not in self._admitted:

@@ -83,7 +83,8 @@ class ApiServers(OfStore):
                 if each.revision <= observed and (server, each) not in self._cached:
                     self._cached[server, each] = None
                     yield "server_observe", {"s": server, "v": each}
-        sent, response = step.sent, next((body.answer for body in step.sends if isinstance(body, Answered)), None)
+        sent = step.sent
+        response = next((body.answer for body in step.sends if isinstance(body, Answered)), None)
         if sent is None or sent.method != "GET":
             return
         named = sent.request().query.get("resourceVersion")
@@ -101,7 +102,8 @@ class ApiServers(OfStore):
         earlier = {each.revision: each for each in self._written if each.path == new.path}
         self._written.append(new)
         wanted = write.body if write.request.path.endswith(f"/{name(write.value)}") else None
-        named, named_uid = at(wanted, "metadata", "resourceVersion"), at(wanted, "preconditions", "uid")
+        named = at(wanted, "metadata", "resourceVersion")
+        named_uid = at(wanted, "preconditions", "uid")
         if write.creates:
             yield "create", {"v": new}
             return
@@ -127,7 +129,8 @@ class ApiServers(OfStore):
         if "Selector" in sent.url or "sendInitialEvents" in sent.url or any(each.type == "ERROR" for each in opened.first):
             return
         resource, its_namespace = collection_of(sent.request().path)
-        watched, delivered = f"{resource.plural}/{its_namespace}", {each.version for each in opened.first}
+        watched = f"{resource.plural}/{its_namespace}"
+        delivered = {each.version for each in opened.first}
         for each in self._written:
             is_due = each.revision > named and (sent.server, each) in self._cached
             if is_due and (each.revision in delivered or not each.path.startswith(watched)):

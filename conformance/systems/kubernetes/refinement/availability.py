@@ -24,7 +24,8 @@ UNAVAILABLE = "(unavailable)"
 class Availability(OfStore):
     """The available pods, and the pending reductions."""
 
-    specification, kinds = spec.availability, ("replicasets", "pods")
+    specification = spec.availability
+    kinds = ("replicasets", "pods")
 
     def leaves_out(self) -> list[str]:
         return [] if len(self.versions("deployments")) == 1 else ["clusters without exactly one Deployment at the start"]

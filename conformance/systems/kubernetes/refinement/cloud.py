@@ -44,7 +44,8 @@ IDLE: Tuples = dict.fromkeys((spec.leads, spec.creating, spec.assigning), ())
 class Cloud(OfStore):
     """An instance has the uid of its node, and a load balancer that of its Service."""
 
-    specification, kinds = spec.cloud, ("services", "nodes")
+    specification = spec.cloud
+    kinds = ("services", "nodes")
 
     def fixed(self) -> Elements:
         nodes = [*map(uid, self.versions("nodes"))]
@@ -54,7 +55,8 @@ class Cloud(OfStore):
         return {spec.instance: [(node, node) for node in elements[spec.Node]]}
 
     def state(self) -> Tuples:
-        services, nodes = self.latest("services"), self.latest("nodes")
+        services = self.latest("services")
+        nodes = self.latest("nodes")
         return {
             **IDLE,
             spec.present: [service for service, write in services.items() if write.new],
@@ -125,7 +127,8 @@ class Cloud(OfStore):
             return STUTTER
         shown = [each.answer.body for each in before.answers if isinstance(each.answer, Got)]
         protected = frozenset((spec.finalizer, (uid(each),)) for each in shown if _is_protected(each))
-        was, is_ = self._balancers(before.before.outside), self._balancers(after.outside)
+        was = self._balancers(before.before.outside)
+        is_ = self._balancers(after.outside)
         calls: list[Proposal] = []
         for each in sorted(is_ - was):
             calls += lead(("request_balancer", {"s": each}), ("create_balancer", {"s": each}))

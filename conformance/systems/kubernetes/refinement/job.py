@@ -27,7 +27,8 @@ def _count(job: Object | None) -> int:
 class Job(Abstraction):
     """All pods that there have been, by their UIDs."""
 
-    specification, kinds = spec.job, ("pods", "jobs")
+    specification = spec.job
+    kinds = ("pods", "jobs")
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -66,7 +67,8 @@ class Job(Abstraction):
         return self._of_job(write) if write.kind == "jobs" else self._of_pod(write)
 
     def _of_job(self, write: Write) -> Iterator[Proposal]:
-        old, self._job = self._job, write.value
+        old = self._job
+        self._job = write.value
         if write.creates:
             # A Job may be followed from the midst of its life, when the pods of its successes are no longer stored.
             self._counted = [f"counted {number}" for number in range(_count(self._job))]

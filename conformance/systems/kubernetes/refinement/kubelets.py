@@ -35,7 +35,8 @@ RESTARTS = {"crash": "restart", "reboot": "reboot"}
 class Kubelets(OfStore):
     """The name of a pod stands for its identity."""
 
-    specification, kinds = spec.kubelets, ("pods",)
+    specification = spec.kubelets
+    kinds = ("pods",)
 
     def fixed(self) -> Elements:
         return {spec.Identity: [*map(name, self.versions("pods"))]}
@@ -55,7 +56,8 @@ class Kubelets(OfStore):
         return super().take(writes, step)._replace(given=_stated(step.sent))
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        pod, node = {"p": uid(write.value)}, node_of(write.value)
+        pod = {"p": uid(write.value)}
+        node = node_of(write.value)
         if write.creates:
             yield "create", pod
         if node and not node_of(write.old):
@@ -75,7 +77,8 @@ class Kubelets(OfStore):
         if not isinstance(state, Managing) or not isinstance(state.outside, MachineState):
             return STUTTER
         if isinstance(after, Managing) and isinstance(after.outside, MachineState):
-            ran, runs = self._containers(state.outside), self._containers(after.outside)
+            ran = self._containers(state.outside)
+            runs = self._containers(after.outside)
             if isinstance(cause, Event) and cause.name in RESTARTS:
                 # A kubelet forgets what it has observed. One without containers has nothing to forget.
                 restarts = [(RESTARTS[cause.name], {"k": kubelet}) for kubelet, _ in ran[:1]]

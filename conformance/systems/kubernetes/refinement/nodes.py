@@ -39,7 +39,8 @@ class Renewal(NamedTuple):
 class Nodes(OfStore):
     """A node is evicted when it is declared silent: its taints and the deletion of its pods follow from that."""
 
-    specification, kinds = spec.nodes, ("leases", "nodes")
+    specification = spec.nodes
+    kinds = ("leases", "nodes")
     constants = {spec.grace.symbol: Fraction(GRACE_S), spec.delay.symbol: Fraction(0)}  # noqa: RUF012
 
     def __init__(self, writes: Sequence[Write]) -> None:
@@ -60,7 +61,8 @@ class Nodes(OfStore):
         }
 
     def state(self) -> Tuples:
-        renewals, now = self._renewals, self._now
+        renewals = self._renewals
+        now = self._now
         heard = dict.fromkeys(self.fixed()[spec.Node], 0) | dict(sorted(renewals))
         return {
             spec.leads: [()] if self._leads else [],

@@ -71,7 +71,8 @@ class Ownership(OfStore):
     def explain_other(self, taken: Transition) -> Explained:
         """The step of a garbage collector."""
         _, before, _, (after, *_) = taken
-        old, new = _read_collector(before), _read_collector(after)
+        old = _read_collector(before)
+        new = _read_collector(after)
         client = {"g": CLIENT}
         if new is None:
             return STUTTER if old is None else Explained.of({spec.runs: [CLIENT]}, [("crash", client)], STOPPED)
@@ -158,7 +159,8 @@ def _referred(write: Write) -> Iterator[Proposal]:
 
 def _removed(write: Write, before: Object | None) -> Iterator[Proposal]:
     """The removal of an object that the request has found as `before`: by a controller, the garbage collector, or others."""
-    removed, listed = uid(write.value), owners(write.old)
+    removed = uid(write.value)
+    listed = owners(write.old)
     if is_orphaning(write.old):
         yield "finish_orphaning", {"w": removed}
         return

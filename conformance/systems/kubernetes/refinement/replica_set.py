@@ -27,7 +27,8 @@ from kubeproof.conformance.systems.kubernetes.refinement.store import OfStore, S
 from kubeproof.models import replica_set as spec
 from kubeproof.models.logic import Structure
 
-CONTROLLER, AGENT = "controller", "replicaset-controller"
+CONTROLLER = "controller"
+AGENT = "replicaset-controller"
 NEW = "the new pod"
 """The pod of a creation in flight. It has no name before the API server has generated one."""
 NO_REQUESTS: Tuples = {spec.creating: (), spec.deleting: ()}
@@ -37,7 +38,8 @@ NO_REQUESTS: Tuples = {spec.creating: (), spec.deleting: ()}
 class _StoredPods(OfStore):
     """The active pods that the ReplicaSet controls, and its replicas."""
 
-    specification, kinds = spec.replica_set, ("replicasets", "pods")
+    specification = spec.replica_set
+    kinds = ("replicasets", "pods")
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -54,7 +56,8 @@ class _StoredPods(OfStore):
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         if write.kind == "replicasets":
-            old, self._replicas = self._replicas, at(write.new, "spec", "replicas") or 0
+            old = self._replicas
+            self._replicas = at(write.new, "spec", "replicas") or 0
             yield from (("scale_up", {"x": replica}) for replica in range(old, self._replicas))
             yield from (("scale_down", {"x": replica}) for replica in range(self._replicas, old))
         elif _is_own(write.old) != _is_own(write.new):
@@ -133,7 +136,8 @@ class ReplicaSetController(_StoredPods):
             return STUTTER
         if isinstance(body, Answered) and isinstance(before, Suspended):
             before = before._replace(answers=(*before.answers, body))
-        old, new = _read_controller(before), _read_controller(after)
+        old = _read_controller(before)
+        new = _read_controller(after)
         if new is None:
             stop: list[Proposal] = [] if old is None else [("stop", {})]
             return _explain({spec.leads: [CONTROLLER] if stop else []}, stop, {spec.leads: ()})

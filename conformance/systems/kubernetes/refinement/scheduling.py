@@ -73,7 +73,8 @@ class _Queue(NamedTuple):
 class Schedulers(OfStore):
     """The pods as they are stored, and as each scheduler counts them. A scheduler has the number of its component."""
 
-    specification, kinds = spec.scheduling, ("pods", "nodes")
+    specification = spec.scheduling
+    kinds = ("pods", "nodes")
 
     def lacks(self, programs: Sequence[Program]) -> list[str]:
         return [] if any(map(self.covers, programs)) else ["clusters without a scheduler"]
@@ -96,7 +97,8 @@ class Schedulers(OfStore):
         }
 
     def rigid(self, elements: Elements) -> Tuples:
-        pods, shares = self.versions("pods"), elements[spec.Share]
+        pods = self.versions("pods")
+        shares = elements[spec.Share]
         return {
             spec.repels: [(fields.uid(one), fields.uid(two)) for one, two in product(pods, pods) if _repel(one, two)],
             spec.has: [(share, (share.node, unit)) for share in shares for unit in range(share.first, share.end)],
@@ -124,7 +126,8 @@ class Schedulers(OfStore):
         return {Partly(spec.deleted): [(pod, False) for pod in self._uncreated]}
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        pod, node = fields.uid(write.value), fields.node_of(write.new)
+        pod = fields.uid(write.value)
+        node = fields.node_of(write.new)
         if write.kind == "nodes":
             if self._is_whole(write.new) != self._is_whole(write.old):
                 yield "add_node" if self._is_whole(write.new) else "delete_node", {"n": fields.name(write.value)}
@@ -141,8 +144,10 @@ class Schedulers(OfStore):
         """The step of a scheduler."""
         scheduler, before, cause, (after, sends, *_) = taken
         body = cause.body if isinstance(cause, Message) else None
-        was, is_ = _at_rest(before), _at_rest(after)
-        old, new = self._read_queue(was), self._read_queue(is_)
+        was = _at_rest(before)
+        is_ = _at_rest(after)
+        old = self._read_queue(was)
+        new = self._read_queue(is_)
         known = _known(scheduler, before, old)
         given = {*_remembered(before), *_facts(body)}
         claims = {*_remembered(after), *(fact for each in sends for fact in _facts(each.body))}
@@ -247,7 +252,8 @@ def _of_scheduler(
         yield "stop", {}
     if not isinstance(is_, Scheduling):
         return
-    cache, former = is_.scheduler.cache, was.scheduler.cache if isinstance(was, Scheduling) else CacheState()
+    cache = is_.scheduler.cache
+    former = was.scheduler.cache if isinstance(was, Scheduling) else CacheState()
     sees, saw = ({node.name for node in each.nodes} for each in (cache, former))
     yield from (("observe_node", {"n": node}) for node in sorted(sees - saw))
     yield from (("observe_node_deletion", {"n": node}) for node in sorted(saw - sees))
@@ -317,7 +323,8 @@ def _is_error(body: object) -> bool:
 
 def _maybe_bound(state: Any) -> set[str]:
     """The pods for which a binding was sent that has not definitely failed."""
-    scheduler, sent = _at_rest(state).scheduler, _sent(state)
+    scheduler = _at_rest(state).scheduler
+    sent = _sent(state)
     bindings = {task.pod.uid: task for _, task in scheduler.tasks if isinstance(task, Binding)}
     counted = {pod.uid for pod in scheduler.cache.pods if pod.uid not in bindings or bindings[pod.uid].is_doubtful}
     return counted | ({sent.uid} if sent else set())

@@ -59,7 +59,8 @@ class Members(NamedTuple):
 class StatefulSet(OfStore):
     """The pods that StatefulSets have created."""
 
-    specification, kinds = spec.stateful_set, ("statefulsets", "controllerrevisions", "pods", "persistentvolumeclaims")
+    specification = spec.stateful_set
+    kinds = ("statefulsets", "controllerrevisions", "pods", "persistentvolumeclaims")
     progress = Progress(unneeded=frozenset({"uids_remain"}), settled=IS_SETTLED)
 
     def __init__(self, writes: Sequence[Write]) -> None:

@@ -72,8 +72,11 @@ def of_store(make: type[OfStore]) -> RefinementMap:
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         assert isinstance(model.system, Programs)
-        api, programs, decode = _api_of(model.system), model.system.programs, cache(_decode)
-        first, number = _first(api), programs.index(api)
+        api = _api_of(model.system)
+        programs = model.system.programs
+        decode = cache(_decode)
+        first = _first(api)
+        number = programs.index(api)
         setup = number, None, Event("set up"), Step(api.initial())
         others = [at for at, program in enumerate(programs) if make(()).covers(program)]
         steps = [step for step in taken if step[0] in (number, *others)]
@@ -88,7 +91,8 @@ def of_store(make: type[OfStore]) -> RefinementMap:
                 return whole.explain_other(transition) if component in others else STUTTER
             body = cause.body if isinstance(cause, Message) else None
             sent = body.request if isinstance(body, Asked) and isinstance(body.request, Sent) else None
-            abstraction, past = make(writes), list[Write]()
+            abstraction = make(writes)
+            past = list[Write]()
             if isinstance(before, Stored):
                 past = decode((first, *before.log))
                 abstraction.resume(past, Served(before, sent))
@@ -98,7 +102,8 @@ def of_store(make: type[OfStore]) -> RefinementMap:
                 new = [write._replace(actor=actor_of(sent.agent), request=sent.request()) for write in new]
             return abstraction.take(new, Served(after, sent, [message.body for message in sends]))
 
-        world, start = whole.world({*map(explain, (setup, *steps))}), First(known(freeze(whole.state())), frozenset())
+        world = whole.world({*map(explain, (setup, *steps))})
+        start = First(known(freeze(whole.state())), frozenset())
         return Reading(world, [start], steps, lambda step: abstract(explain(step)), [setup], progress=make.progress)
 
     def lacks_for_goals(model: Model) -> list[str]:
@@ -135,7 +140,8 @@ def _unmerge(api: Api, before: Stored, after: Stored) -> tuple[Changes, ...]:
 
 def _decode(log: tuple[Changes, ...]) -> list[Write]:
     """Return the writes of a log. A record of an allocated address gets a name, and its key as its UID."""
-    writes, objects = list[Write](), dict[str, Object | None]()
+    writes = list[Write]()
+    objects = dict[str, Object | None]()
     for revision, changes in enumerate(log, FIRST_VERSION):
         for key, data in changes:
             _, _, kind, *path = key.split("/")

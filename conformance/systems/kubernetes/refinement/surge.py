@@ -35,7 +35,8 @@ HAVE_STARTED = forall(spec.Pod, lambda p: (spec.active(p) & (spec.owner(p) == sp
 class Surge(Abstraction):
     """The places of the limit, the ReplicaSet that has each, and the active pods."""
 
-    specification, kinds = spec.surge, ("deployments", "replicasets", "pods")
+    specification = spec.surge
+    kinds = ("deployments", "replicasets", "pods")
     progress = Progress(settled=HAVE_STARTED)
 
     def __init__(self, writes: Sequence[Write]) -> None:

@@ -40,7 +40,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
 )
 
 KINDS = "configmaps", "pods", "replicasets"
-CONCEPTS, QUOTAS = "reference/using-api/api-concepts/", "concepts/policy/resource-quotas/"
+CONCEPTS = "reference/using-api/api-concepts/"
+QUOTAS = "concepts/policy/resource-quotas/"
 ADMISSION = "reference/access-authn-authz/admission-controllers/"
 STATUS = "concepts/overview/working-with-objects/#object-spec-and-status"
 COLLECTOR_FINALIZERS = {"orphan", "foregroundDeletion"}
@@ -103,7 +104,8 @@ def status_and_spec_are_apart(write: Write, _history: History) -> Finding:
 @on("pods", when=(BINDS, UPDATES, DELETES), source="concepts/workloads/pods/pod-lifecycle/#pod-lifetime")
 def bound_once(write: Write, _history: History) -> Finding:
     """A pod keeps its node, and gets none while it is being deleted or has a scheduling gate. Otherwise it may run twice."""
-    old, new = node_of(write.old), node_of(write.value)
+    old = node_of(write.old)
+    new = node_of(write.value)
     if old == new:
         return None
     is_free = not old and not is_deleted(write.old) and not at(write.old, "spec", "schedulingGates")
@@ -120,7 +122,8 @@ def deletions_are_final(write: Write, _history: History) -> Finding:
         return Violation("a deletion timestamp", "none")
     if added := {*finalizers(write.new)} - {*finalizers(write.old)} - COLLECTOR_FINALIZERS:
         return Violation("no new finalizer", min(added))
-    old, new = _grace_s(write.old), _grace_s(write.new)
+    old = _grace_s(write.old)
+    new = _grace_s(write.new)
     return expect(new <= old, f"a grace period of at most {old} s", f"{new} s")
 
 
@@ -130,7 +133,8 @@ def deletions_wait(write: Write, history: History) -> Finding:
     Otherwise nothing cleans up after it."""
     if write.change == UPDATES:
         return deletions_are_final.holds(write, history)
-    old, held = write.old or {}, finalizers(write.old)
+    old = write.old or {}
+    held = finalizers(write.old)
     if write.new is not None:
         return expect({*held} <= {*finalizers(write.new)}, f"the finalizers {held}", finalizers(write.new))
     if write.request.method in ("PUT", "PATCH"):
@@ -153,7 +157,8 @@ def accepted_writes_take_effect(outcome: Outcome, history: History) -> Finding:
     if outcome.code >= 400 or not (found := re.fullmatch(r"/api/v1/namespaces/([^/]+)/(\w+)/([^/]+)(.*)", outcome.request.path)):
         return None
     within, kind, its_name, subresource = found.groups()
-    value, body = history.objects.get(kind, its_name, within), json.loads(outcome.request.body)
+    value = history.objects.get(kind, its_name, within)
+    body = json.loads(outcome.request.body)
     if outcome.request.method == "DELETE" or subresource == "/eviction":
         return expect(is_deleted(value), "a deletion timestamp", "none", value)
     if subresource == "/binding":
@@ -166,14 +171,16 @@ def accepted_writes_take_effect(outcome: Outcome, history: History) -> Finding:
 def reads_are_fresh(outcome: Outcome, history: History) -> Finding:
     """A read without a version has the latest state. With one, it has a state that is not older, or exactly that one if it
     asks for it. A list has the objects of the version that it names. Otherwise a client goes back in time."""
-    request, body = outcome.request, outcome.body
+    request = outcome.request
+    body = outcome.body
     if request.method != "GET" or outcome.code != 200:
         return None
 
     def number(revision: int) -> int:
         return sum(write.revision <= revision for write in history.writes)
 
-    wanted, (kind, _, its_name) = request.query.get("resourceVersion"), request.path.split("/", 5)[5].partition("/")
+    wanted = request.query.get("resourceVersion")
+    (kind, _, its_name) = request.path.split("/", 5)[5].partition("/")
     allowed = range(number(int(wanted)) if wanted else history.count, history.count + 1)
     if its_name:
         versions = {_version(value) for state in map(history.state, allowed) if (value := state.get(kind, its_name))}
@@ -181,7 +188,8 @@ def reads_are_fresh(outcome: Outcome, history: History) -> Finding:
     state = history.state(number(int(_version(body))))
     if state.number not in allowed[: 1 if request.query.get("resourceVersionMatch") == "Exact" else None]:
         return Violation(f"the {kind} of the version {wanted or 'that is the latest'}", _version(body))
-    stored, listed = sorted(map(_version, state.all(kind))), sorted(map(_version, body["items"]))
+    stored = sorted(map(_version, state.all(kind)))
+    listed = sorted(map(_version, body["items"]))
     return expect(listed == stored, f"{kind} with the versions {stored}", listed)
 
 
@@ -200,7 +208,8 @@ def evictions_are_counted(write: Write, history: History) -> Finding:
         if not is_healthy(write.old) or not any(selects(at(each, "spec", "selector"), labels(write.old)) for each in budgets):
             return None
         return expect(_earlier(write, history, "poddisruptionbudgets"), "an update of its budget first", "none")
-    old, new = write.old["status"], write.value["status"]
+    old = write.old["status"]
+    new = write.value["status"]
     is_noted = {*new["disruptedPods"]} == {*old.get("disruptedPods", ()), name(write.body)}
     is_current = old["observedGeneration"] == write.old["metadata"]["generation"]
     is_taken = is_noted and is_current and 0 <= new["disruptionsAllowed"] == old["disruptionsAllowed"] - 1
@@ -224,7 +233,8 @@ def _unscoped(quotas: list[Object]) -> list[Object]:
 @on("pods", "configmaps", when=CREATES, reads="resourcequotas", source=QUOTAS)
 def quotas_are_kept(write: Write, history: History) -> Finding:
     """No object is created beyond a ResourceQuota without scopes. Otherwise one namespace takes the capacity of others."""
-    objects, kind = history.objects, write.kind
+    objects = history.objects
+    kind = write.kind
     quotas = _unscoped(objects.all("resourcequotas", namespace(write.value)))
     for quota in quotas:
         values = [*filter(is_active, objects.all(kind, namespace(quota)))]
@@ -246,7 +256,8 @@ def quotas_show_the_usage(history: History) -> Finding:
             kind = "pods" if resource.startswith("requests.") else resource.removeprefix("count/")
             values = [value for value in history.objects.all(kind, namespace(quota)) if not has_ended(value)]
             # A pod that is being deleted ceases to count some time after its grace period.
-            least, most = _usage(resource, kind, [*filter(is_active, values)]), _usage(resource, kind, values)
+            least = _usage(resource, kind, [*filter(is_active, values)])
+            most = _usage(resource, kind, values)
             used = amounts(at(quota, "status", "used")).get(resource, 0)
             if not least <= used <= most:
                 return Violation(f"a usage of {written(most)} {resource}", written(used), quota)
@@ -282,7 +293,9 @@ def namespaces_are_open(write: Write, history: History) -> Finding:
 def pods_are_admissible(write: Write, history: History) -> Finding:
     """A new pod keeps to the LimitRanges and the security level of its namespace, and its account and priority class exist.
     Otherwise these policies bind no pod. The flags of a real API server may exempt it."""
-    objects, spec, within = history.objects, write.value["spec"], namespace(write.value)
+    objects = history.objects
+    spec = write.value["spec"]
+    within = namespace(write.value)
     for limit in (limit for found in objects.all("limitranges", within) for limit in found["spec"]["limits"]):
         for size in (at(container, "resources", "limits", "cpu") for container in spec["containers"]):
             if not amount(limit["min"]["cpu"]) <= amount(size) <= amount(limit["max"]["cpu"]):

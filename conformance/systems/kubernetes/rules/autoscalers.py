@@ -23,7 +23,8 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import UPDATES, Wri
 from kubeproof.conformance.systems.kubernetes.rules.replicas import size
 from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, WRITE, Finding, Violation, converged, expect, on
 
-AUTOSCALER, AUTOSCALERS = "horizontal-pod-autoscaler", "horizontalpodautoscalers"
+AUTOSCALER = "horizontal-pod-autoscaler"
+AUTOSCALERS = "horizontalpodautoscalers"
 WEB = {"app": "web"}
 USAGE = "kubeproof.io/usage"
 PERIOD_S, TOLERANCE = 15, Fraction(1, 10)
@@ -38,7 +39,8 @@ on_scaling = partial(on, "replicasets", by=AUTOSCALER, reads=AUTOSCALERS, needs=
 def autoscalers_keep_their_range(write: Write, history: History) -> Finding:
     """An autoscaler scales its target to between minReplicas and maxReplicas, and leaves one without replicas alone.
     Otherwise costs or availability are unbounded."""
-    target, replicas = write.value, size(write.new)
+    target = write.value
+    replicas = size(write.new)
     if replicas == size(write.old):
         return None
     specs = [found["spec"] for state in history.recent(AUTOSCALERS) for found in state.all(AUTOSCALERS, namespace(target))]
@@ -73,7 +75,8 @@ def _request(pod: Object, metric: str, container: str | None) -> Fraction:
 
 def _share(pod: Object, metric: str, source: Object, *, is_down: bool) -> Fraction:
     """Return the replicas that the usage of a pod needs. That of a pod which is starting does not count."""
-    usage, target = _usage(pod, metric), source["target"]
+    usage = _usage(pod, metric)
+    target = source["target"]
     if pod["status"]["phase"] == "Pending" or (metric == "cpu" and usage is not None and not has(pod, "Ready")):
         return Fraction(0)
     if "averageValue" in target:
@@ -88,7 +91,8 @@ def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
     for autoscaler in objects.all(AUTOSCALERS):
         for metric in autoscaler["spec"]["metrics"]:
             source = metric[metric["type"][0].lower() + metric["type"][1:]]
-            its_name, target = source.get("name") or source["metric"]["name"], source["target"]
+            its_name = source.get("name") or source["metric"]["name"]
+            target = source["target"]
             if metric["type"] == "External":
                 usage = _usage(autoscaler, its_name)
                 needs.append((inf if is_down else 0) if usage is None else usage / amount(target["averageValue"]))
@@ -104,7 +108,8 @@ def autoscalers_follow_the_load(write: Write, history: History) -> Finding:
     Otherwise the replicas flap."""
     if (spec := _decided(write, history)) is None:
         return None
-    old, new = size(write.old), size(write.new)
+    old = size(write.old)
+    new = size(write.new)
     is_down = new < old
     window_s = at(spec, "behavior", "scaleDown" if is_down else "scaleUp", "stabilizationWindowSeconds")
     if window_s is None:
@@ -128,10 +133,12 @@ def autoscalers_keep_their_pace(write: Write, history: History) -> Finding:
     Otherwise a spike overwhelms the cluster."""
     if (spec := _decided(write, history)) is None:
         return None
-    old, new = size(write.old), size(write.new)
+    old = size(write.old)
+    new = size(write.new)
     if "behavior" not in spec:
         return expect(new <= max(2 * old, 4), f"at most {max(2 * old, 4)} replicas", new)
-    rules, allowed = spec["behavior"]["scaleDown" if new < old else "scaleUp"], []
+    rules = spec["behavior"]["scaleDown" if new < old else "scaleUp"]
+    allowed = []
     for policy in rules["policies"]:
         since = history.now - policy["periodSeconds"]
         first = next(

@@ -38,7 +38,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
 )
 
 FINALIZER = "service.kubernetes.io/load-balancer-cleanup"
-UNINITIALIZED, SHUTDOWN = "node.cloudprovider.kubernetes.io/uninitialized", "node.cloudprovider.kubernetes.io/shutdown"
+UNINITIALIZED = "node.cloudprovider.kubernetes.io/uninitialized"
+SHUTDOWN = "node.cloudprovider.kubernetes.io/shutdown"
 EXCLUDED = "node.kubernetes.io/exclude-from-external-load-balancers"
 CLOUD_NODES = NODES, "cloud-node-controller"
 UNMOUNT_S = 360

@@ -108,7 +108,8 @@ def caches_equal_the_store(history: History) -> Finding:
     act on pods that are not there."""
     from kubeproof.impl.client import requests, view
 
-    cache, pods = history.views[MANAGER], history.objects.all("pods")
+    cache = history.views[MANAGER]
+    pods = history.objects.all("pods")
     for index, value in {entry: None for write in history.writes if write.kind == "pods" for entry in _entries(write.value)}:
         stored = _versions([pod for pod in pods if (index, value) in _entries(pod)])
         if (cached := _versions(cache.select(requests.PODS, getattr(view, index), value))) != stored:

@@ -86,7 +86,8 @@ def containers_start_in_order(write: Write, history: History) -> Finding:
     pod = write.value
     if not (inits := items(pod, "spec", "initContainers")):
         return None
-    statuses, running = items(pod, "status", "initContainerStatuses"), _running(history, pod)
+    statuses = items(pod, "status", "initContainerStatuses")
+    running = _running(history, pod)
     for number, (init, status) in enumerate(zip(inits, statuses, strict=True)):
         has_run = _exit_code(status) is not None or _exit_code(status, "lastState") is not None
         is_passed = status["started"] or (has_run and init["image"] != "hangs") if is_sidecar(init) else _exit_code(status) == 0
@@ -117,7 +118,8 @@ def ready_pods_serve(write: Write, history: History) -> Finding:
     pod = write.value
     if not has(pod, "Ready"):
         return None
-    running, age_s = _running(history, pod), history.now - seconds(pod["status"]["startTime"])
+    running = _running(history, pod)
+    age_s = history.now - seconds(pod["status"]["startTime"])
     closed = [gate["conditionType"] for gate in items(pod, "spec", "readinessGates") if not has(pod, gate["conditionType"])]
     for container in (*pod["spec"]["containers"], *filter(is_sidecar, items(pod, "spec", "initContainers"))):
         is_probed = age_s >= (at(container, "readinessProbe", "initialDelaySeconds") or 0)
@@ -130,12 +132,14 @@ def ready_pods_serve(write: Write, history: History) -> Finding:
 def pods_end_for_a_reason(write: Write, history: History) -> Finding:
     """A pod succeeds only if all its containers have, and fails only if none may be restarted. Its end is final.
     Otherwise its Job counts it wrongly. A real kubelet also fails the pods that it evicts."""
-    pod, phase = write.value, write.value["status"]["phase"]
+    pod = write.value
+    phase = write.value["status"]["phase"]
     if write.old is not None and has_ended(write.old):
         return expect(phase == write.old["status"]["phase"], f"the phase {write.old['status']['phase']}", phase)
     if write.actor != KUBELET or not has_ended(pod) or "startTime" not in pod["status"]:  # a rejected pod has not started
         return None
-    codes, policy = [*map(_exit_code, items(pod, "status", "containerStatuses"))], pod["spec"]["restartPolicy"]
+    codes = [*map(_exit_code, items(pod, "status", "containerStatuses"))]
+    policy = pod["spec"]["restartPolicy"]
     expected = f"the phase that the exit codes {codes} have under the policy {policy}"
     if phase == "Succeeded":
         return expect(all(code == 0 for code in codes) and (policy != "Always" or is_deleted(pod)), expected, phase)

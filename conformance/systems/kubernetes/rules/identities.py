@@ -41,11 +41,16 @@ from kubeproof.conformance.systems.kubernetes.rules.replicas import (
 )
 from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, any_of, converged, each_of, expect, on
 
-STATEFUL, DAEMONS = "statefulset-controller", "daemon-set-controller"
-CLAIMS, REVISIONS, REVISION = "persistentvolumeclaims", "controllerrevisions", "controller-revision-hash"
+STATEFUL = "statefulset-controller"
+DAEMONS = "daemon-set-controller"
+CLAIMS = "persistentvolumeclaims"
+REVISIONS = "controllerrevisions"
+REVISION = "controller-revision-hash"
 POLICY = "persistentVolumeClaimRetentionPolicy"
-PAGE, DAEMON_PAGE = "concepts/workloads/controllers/statefulset/", "concepts/workloads/controllers/daemonset/"
-ORDER, RETENTION = PAGE + "#deployment-and-scaling-guarantees", PAGE + "#persistentvolumeclaim-retention"
+PAGE = "concepts/workloads/controllers/statefulset/"
+DAEMON_PAGE = "concepts/workloads/controllers/daemonset/"
+ORDER = PAGE + "#deployment-and-scaling-guarantees"
+RETENTION = PAGE + "#persistentvolumeclaim-retention"
 on_ordinal = partial(on, "pods", by=STATEFUL, when=CREATES, reads=("statefulsets", REVISIONS), source=ORDER)
 on_daemon = partial(
     on, "pods", by=DAEMONS, reads=("daemonsets", "nodes", REVISIONS), source="tasks/manage-daemon/update-daemon-set/"
@@ -107,7 +112,9 @@ def _own_claims(stateful_set: Object, pod: Object) -> list[str]:
 def ordinals_start_in_order(write: Write, history: History) -> Finding:
     """A StatefulSet creates only pods of its ordinals, and unless it is Parallel, after their predecessors are available.
     Otherwise a member starts before those that it must join."""
-    owner, ordinal, now = controller(write.value), _ordinal(write.value), history.now + history.skew_s
+    owner = controller(write.value)
+    ordinal = _ordinal(write.value)
+    now = history.now + history.skew_s
 
     def check(found: Object) -> Finding:
         wanted = _wanted(found)
@@ -129,7 +136,8 @@ def ordinals_start_in_order(write: Write, history: History) -> Finding:
 def ordinals_end_in_order(write: Write, history: History) -> Finding:
     """A StatefulSet deletes a running pod only to scale down or to update it: from the highest ordinal down to the partition,
     and no more at a time than it may have unavailable. Otherwise its members lose their quorum."""
-    owner, ordinal = controller(write.value), _ordinal(write.value)
+    owner = controller(write.value)
+    ordinal = _ordinal(write.value)
     if any(_ordinal(pod) == ordinal and has_ended(pod) for pod in history.controlled_versions("pods", owner)):
         return None
     deleted = own_deletions(write, history)
@@ -137,7 +145,8 @@ def ordinals_end_in_order(write: Write, history: History) -> Finding:
     def check(found: Object, cache: list[Object]) -> Finding:
         # A state from before the controller's own deletions justifies nothing.
         pods = {_ordinal(pod): known for pod in cache if (known := deleted.get(uid(pod), pod))}
-        wanted, now = _wanted(found), history.now + history.skew_s
+        wanted = _wanted(found)
+        now = history.now + history.skew_s
         unavailable = {other for other in wanted if not is_available(pods.get(other), found, now)}
         if ordinal in wanted:
             return _check_update(found, pods, unavailable, write.value, history)
@@ -153,14 +162,17 @@ def ordinals_end_in_order(write: Write, history: History) -> Finding:
 
 def _check_update(found: Object, pods: dict[int, Object], unavailable: set[int], pod: Object, history: History) -> Finding:
     """Expect that a pod is the next one of a StatefulSet's rolling update."""
-    ordinal, wanted, latest = _ordinal(pod), _wanted(found), _latest_revisions(found, history)
+    ordinal = _ordinal(pod)
+    wanted = _wanted(found)
+    latest = _latest_revisions(found, history)
     if not _rolls(found):
         return Violation("no update with the strategy OnDelete", "one", found)
     if ordinal not in _updated(found):
         return Violation(f"an update from the ordinal {_updated(found).start} on", ordinal, found)
     if _revision(pod) in latest:
         return Violation("a pod of an old revision", _revision(pod), found)
-    limit, higher = _rolling(found).get("maxUnavailable"), range(ordinal + 1, wanted.stop)
+    limit = _rolling(found).get("maxUnavailable")
+    higher = range(ordinal + 1, wanted.stop)
     if limit and ordinal in unavailable and not _is_ordered(found):
         return True  # a broken pod does not wait for its turn (kubernetes#137666)
     blocking = {other for other in higher if other in pods and is_active(pods[other]) and _revision(pods[other]) not in latest}
@@ -176,7 +188,8 @@ def _check_update(found: Object, pods: dict[int, Object], unavailable: set[int],
 def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
     """The pod of an ordinal has a host name of its own, and claims of its own that last. It has the present template, or below
     the partition that of the current revision. Otherwise a member returns as another, or without its data."""
-    pod, revisions = write.value, {*map(name, history.objects.controlled(REVISIONS, controller(write.value)))}
+    pod = write.value
+    revisions = {*map(name, history.objects.controlled(REVISIONS, controller(write.value)))}
 
     def lasts(claim: Object | None, found: Object) -> bool:
         # As in Kubernetes, the policy Retain is believed.
@@ -188,7 +201,8 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
             cached = (state.get(CLAIMS, claim, namespace(pod)) for state in history.recent(CLAIMS))
             if claim not in claims(pod) or not any(lasts(version, found) for version in cached):
                 return Violation(f"the claim {claim} to exist, to last and to be used", f"a pod with {claims(pod)}")
-        allowed, current = _latest_revisions(found, history), at(found, "status", "currentRevision")
+        allowed = _latest_revisions(found, history)
+        current = at(found, "status", "currentRevision")
         if current in revisions and _ordinal(pod) not in _updated(found):
             allowed = {current}
         elif current in revisions and _rolls(found) and not _rolling(found):
@@ -205,7 +219,8 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
 def revisions_become_current_at_the_end(write: Write, history: History) -> Finding:
     """A revision becomes the current one of a StatefulSet only when as many pods as replicas have it, and are ready. Otherwise
     an update is reported as complete too early."""
-    owner, (old, new) = uid(write.value), (at(value, "status", "currentRevision") for value in (write.old, write.new))
+    owner = uid(write.value)
+    (old, new) = (at(value, "status", "currentRevision") for value in (write.old, write.new))
     if old == new or old not in map(name, history.objects.controlled(REVISIONS, owner)):
         return None
     versions = history.versions("statefulsets", owner)[:-1]
@@ -223,7 +238,8 @@ def revisions_become_current_at_the_end(write: Write, history: History) -> Findi
 def partitions_keep_their_template(write: Write, history: History) -> Finding:
     """A pod below the partition of a StatefulSet comes back with the images that it had, if that partition has never been
     lower. Otherwise a canary update reaches all members."""
-    pod, versions = write.value, history.versions("statefulsets", controller(write.value))
+    pod = write.value
+    versions = history.versions("statefulsets", controller(write.value))
     former = [other.value for other in history.writes[:-1] if other.kind == "pods" and name(other.value) == name(pod)]
     if not former or any(_ordinal(pod) in _updated(found) for found in versions):
         return None
@@ -266,7 +282,9 @@ def ordinals_are_complete(history: History) -> Finding:
     partition, and its status says so. Otherwise a lost member is never replaced, or an update is stuck without a cause."""
 
     def check(found: Object, pods: list[Object]) -> Finding:
-        ordinals, wanted, latest = sorted(map(_ordinal, pods)), [*_wanted(found)], _latest_revisions(found, history)
+        ordinals = sorted(map(_ordinal, pods))
+        wanted = [*_wanted(found)]
+        latest = _latest_revisions(found, history)
         if ordinals != wanted:
             cached = history.objects.all(CLAIMS, namespace(found))
             is_waiting = any(is_deleted(claim) or "Pod" in [owner["kind"] for owner in owners(claim)] for claim in cached)
@@ -301,7 +319,8 @@ def claims_follow_the_policy(history: History) -> Finding:
 def used_revisions_stay(write: Write, history: History) -> Finding:
     """A StatefulSet or a DaemonSet deletes no revision that one of its pods has or that is its current one, and keeps as many
     old ones as revisionHistoryLimit says. Otherwise a pod cannot come back with its template, or a rollback is impossible."""
-    owner, revision = controller(write.value), _revision(write.value) or name(write.value)
+    owner = controller(write.value)
+    revision = _revision(write.value) or name(write.value)
     versions = history.versions(WORKLOADS[write.actor], owner)
     if {at(found, "status", "currentRevision") for found in versions} == {revision}:
         return Violation("an unused revision", "the current one")
@@ -367,7 +386,8 @@ def _twins(pod: Object, pods: list[Object]) -> list[Object]:
 def one_daemon_per_node(write: Write, history: History) -> Finding:
     """A DaemonSet creates a pod for a node that suits it and has none, not even one that terminates. With maxSurge, so many
     nodes may have a new pod with an available old one. Otherwise two agents contend for one node."""
-    pod, owner = write.value, controller(write.value)
+    pod = write.value
+    owner = controller(write.value)
     pods = history.objects.controlled("pods", owner)
     twins = _twins(pod, pods)
     if twins and not knows_additions(write, history):
@@ -379,7 +399,8 @@ def one_daemon_per_node(write: Write, history: History) -> Finding:
         rivals = [other for other in twins if not _surges(found) or (is_active(other) and _revision(other) == _revision(pod))]
         if rivals or not twins:
             return expect(not rivals, f"no other pod on {target(pod)}", ", ".join(map(name, rivals)), found)
-        cached, now = history.controlled_versions("pods", owner), history.now
+        cached = history.controlled_versions("pods", owner)
+        now = history.now
         unsteady = {uid(other) for other in cached if not is_available(other, found, now - history.skew_s)}
         new = [other for other in pods if is_active(other) and _revision(other) == _revision(pod)]
         surging = {target(other) for other in pods if _revision(other) != _revision(pod) and uid(other) not in unsteady}
@@ -397,7 +418,9 @@ def one_daemon_per_node(write: Write, history: History) -> Finding:
 def daemons_stay_available(write: Write, history: History) -> Finding:
     """A DaemonSet deletes an available pod only if its node no longer suits it or has another, or to update it within
     maxUnavailable. Otherwise too many nodes lack their agent."""
-    pod, owner, others = write.value, controller(write.value), staying_pods(write, history)
+    pod = write.value
+    owner = controller(write.value)
+    others = staying_pods(write, history)
     cached = [version for version in history.versions("pods", uid(pod)) if version is not write.new]
 
     def check(found: Object, state: Objects) -> Finding:
@@ -429,7 +452,8 @@ def _are_alike(pod: Object, other: Object, latest: set[str]) -> bool:
 def new_daemons_stay(write: Write, history: History) -> Finding:
     """A DaemonSet deletes a pod of its present template, ready or not, only if that has ended, is one too many, or its node no
     longer suits it. Otherwise an agent that is slow to start never does."""
-    pod, owner = write.value, controller(write.value)
+    pod = write.value
+    owner = controller(write.value)
     if has_ended(pod):
         return None
     twins = _twins(pod, staying_pods(write, history))

@@ -29,14 +29,18 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, converged, expect, on
 
-JOBS, CRON_JOBS = "job-controller", "cronjob-controller"
-INDEX, FAILURES = "batch.kubernetes.io/job-completion-index", "batch.kubernetes.io/job-index-failure-count"
-TRACKING, SCHEDULED = "batch.kubernetes.io/job-tracking", "batch.kubernetes.io/cronjob-scheduled-timestamp"
+JOBS = "job-controller"
+CRON_JOBS = "cronjob-controller"
+INDEX = "batch.kubernetes.io/job-completion-index"
+FAILURES = "batch.kubernetes.io/job-index-failure-count"
+TRACKING = "batch.kubernetes.io/job-tracking"
+SCHEDULED = "batch.kubernetes.io/cronjob-scheduled-timestamp"
 TARGETS = {"Failed": "FailureTarget", "Complete": "SuccessCriteriaMet"}
 """The conditions that end a Job, and those that announce them."""
 LONG_PASS = 20
 """With so many recent creations the client's rate limit may have stretched a pass beyond the lag of a cache."""
-PAGE, CRON_PAGE = "concepts/workloads/controllers/job/", "concepts/workloads/controllers/cron-jobs/"
+PAGE = "concepts/workloads/controllers/job/"
+CRON_PAGE = "concepts/workloads/controllers/cron-jobs/"
 on_start = partial(on, "pods", by=JOBS, when=CREATES, reads="jobs")
 on_status = partial(on, "jobs", by=JOBS, when=UPDATES, reads="pods")
 
@@ -113,7 +117,9 @@ class _Progress:
         self.done = _parse_indexes(at(job, "status", "completedIndexes"))
         self.lost = _parse_indexes(at(job, "status", "failedIndexes"))
         self.is_fatal = False
-        spec, succeeded, failed = job["spec"], set(), set()
+        spec = job["spec"]
+        succeeded = set()
+        failed = set()
         for pod in pods:
             outcome = _outcome(job, pod) if TRACKING in finalizers(pod) else ""
             if outcome == "Succeeded":
@@ -135,7 +141,9 @@ class _Progress:
 
     def find_ends(self, now: float) -> set[str]:
         """Return the conditions with which the Job may end."""
-        spec, start, lost = self.job["spec"], at(self.job, "status", "startTime"), self.lost.bit_count()
+        spec = self.job["spec"]
+        start = at(self.job, "status", "startTime")
+        lost = self.lost.bit_count()
         restarts = {uid(pod): sum(status.get("restartCount", 0) for status in _statuses(pod)) for pod in self.running}
         restarts_count = at(spec, "template", "spec", "restartPolicy") == "OnFailure"
         has_failed = (
@@ -172,7 +180,8 @@ def _most_progress(history: History, job: Object, without: Object | None = None)
 def _check_start(write: Write, history: History, check: Callable[[Object, list[Object]], Finding]) -> Finding:
     """Check a new pod against each version of its Job that the controller may have had, with the pods that it knows."""
     owner = controller(write.value)
-    versions, pods = history.versions("jobs", owner), history.objects.unsettled_pods(owner)
+    versions = history.versions("jobs", owner)
+    pods = history.objects.unsettled_pods(owner)
     # Only the first write of a pass changes these counts, and it proves which version was cached.
     counts = [(at(job, "status", "active"), at(job, "status", "ready")) for job in versions]
     versions = versions[max((n for n in range(len(counts) - 1) if counts[n] != counts[n + 1]), default=0) :]
@@ -192,7 +201,8 @@ def parallelism_is_kept(write: Write, history: History) -> Finding:
     Otherwise it takes more capacity than it was given."""
 
     def check(job: Object, pods: list[Object]) -> Finding:
-        running, most = sum(_occupies(job, pod) for pod in pods), job["spec"].get("parallelism", 1)
+        running = sum(_occupies(job, pod) for pod in pods)
+        most = job["spec"].get("parallelism", 1)
         if job["spec"].get("suspend"):
             return Violation("no new pod while it is suspended", name(write.value), job)
         return expect(running <= most, f"at most {most} running pods", running, job)
@@ -208,7 +218,8 @@ def completions_not_exceeded(write: Write, history: History) -> Finding:
         completions = job["spec"].get("completions")
         if completions is None:
             return expect(not _least_progress(history, job).succeeded, "no new pod after a success", name(write.value), job)
-        progress, running = _Progress(job, pods), [pod for pod in pods if _occupies(job, pod)]
+        progress = _Progress(job, pods)
+        running = [pod for pod in pods if _occupies(job, pod)]
         if not _is_indexed(job):
             total = len(running) + progress.succeeded
             return expect(total <= completions, f"at most {completions} running or succeeded pods", total, job)
@@ -225,9 +236,11 @@ def backoff_limit_is_kept(write: Write, history: History) -> Finding:
     hopeless work is repeated."""
 
     def check(job: Object, _pods: list[Object]) -> Finding:
-        failed, limit = _least_progress(history, job).failed, job["spec"].get("backoffLimit", inf)
+        failed = _least_progress(history, job).failed
+        limit = job["spec"].get("backoffLimit", inf)
         if failed <= limit:
-            failed, limit = _number(write.value, FAILURES), job["spec"].get("backoffLimitPerIndex", inf)
+            failed = _number(write.value, FAILURES)
+            limit = job["spec"].get("backoffLimitPerIndex", inf)
         return expect(failed <= limit, f"at most {limit} failures before a new pod", failed, job)
 
     return _check_start(write, history, check)
@@ -251,7 +264,8 @@ def decided_jobs_start_nothing(write: Write, history: History) -> Finding:
 def jobs_end_as_counted(write: Write, history: History) -> Finding:
     """A Job counts only pods that have ended, each once, and finishes when no pod is active. Otherwise it ends with work
     undone."""
-    old, job = write.old, write.value
+    old = write.old
+    job = write.value
     if _is_finished(job) and not _is_finished(old):
         observed = {uid(pod) for pod in history.oldest.unsettled_pods(uid(job))}
         active = [name(pod) for pod in history.objects.unsettled_pods(uid(job)) if is_active(pod) and uid(pod) in observed]
@@ -283,7 +297,8 @@ def jobs_end_for_a_reason(write: Write, history: History) -> Finding:
 def running_pods_of_jobs_stay(write: Write, history: History) -> Finding:
     """A Job deletes a pod only if its end is decided. If it is suspended or has too many, it first stops counting the pod.
     Otherwise work is lost, or the deletion counts as a failure."""
-    owner, is_dismissed = controller(write.value), TRACKING not in finalizers(write.old)
+    owner = controller(write.value)
+    is_dismissed = TRACKING not in finalizers(write.old)
     versions = history.versions("jobs", owner)
     if not versions or any(_decisions(job) or (is_dismissed and job["spec"].get("suspend")) for job in versions):
         return True if versions else None
@@ -291,7 +306,8 @@ def running_pods_of_jobs_stay(write: Write, history: History) -> Finding:
     left = {uid(pod): pod for pod in history.controlled_versions("pods", owner) if is_active(pod) and uid(pod) not in deleted}
     index = _number(write.value, INDEX)
     for job in versions:
-        progress, completions = _most_progress(history, job, without=write.new), job["spec"].get("completions", inf)
+        progress = _most_progress(history, job, without=write.new)
+        completions = job["spec"].get("completions", inf)
         is_spare = _is_indexed(job) and (index >= completions or any(_number(pod, INDEX) == index for pod in left.values()))
         is_surplus = len(left) >= min(job["spec"].get("parallelism", 1), completions - progress.succeeded)
         if (is_dismissed and (is_spare or is_surplus)) or progress.find_ends(history.now + history.skew_s):
@@ -335,7 +351,8 @@ def jobs_stay_until_they_expire(write: Write, history: History) -> Finding:
     end = next((condition(write.old, end)["lastTransitionTime"] for end in TARGETS if has(write.old, end)), None)
     if end is None:
         return Violation("a finished Job", "one that runs")
-    age_s, jobs = history.now - seconds(end), (state.with_uid("jobs", uid(write.value)) for state in history.fresh("jobs"))
+    age_s = history.now - seconds(end)
+    jobs = (state.with_uid("jobs", uid(write.value)) for state in history.fresh("jobs"))
     has_expired = any(job and job["spec"].get("ttlSecondsAfterFinished", inf) <= age_s + history.skew_s for job in jobs)
     lifetime_s = write.value["spec"].get("ttlSecondsAfterFinished", inf)
     return expect(has_expired, f"{lifetime_s} s since its end", f"{age_s:.0f} s")
@@ -352,7 +369,9 @@ def _last_scheduled(cron_job: Object) -> float:
 
 
 def _check_schedule(job: Object, due: float, cron_job: Object, history: History) -> Finding:
-    spec, last, late_s = cron_job["spec"], _last_scheduled(cron_job), history.now - due
+    spec = cron_job["spec"]
+    last = _last_scheduled(cron_job)
+    late_s = history.now - due
     if spec.get("suspend"):
         return Violation("no new Job while it is suspended", name(job), cron_job)
     if due <= last or not -history.skew_s <= late_s <= spec.get("startingDeadlineSeconds", inf) + history.skew_s:
@@ -370,7 +389,8 @@ def _check_schedule(job: Object, due: float, cron_job: Object, history: History)
 def schedules_are_kept(write: Write, history: History) -> Finding:
     """A CronJob that is not suspended starts one Job for a time that has come, within its deadline, and with an active one
     only if it allows that. Otherwise runs overlap, or are repeated."""
-    due, versions = _scheduled(write.value), history.versions("cronjobs", controller(write.value))
+    due = _scheduled(write.value)
+    versions = history.versions("cronjobs", controller(write.value))
     if due is None or not versions:
         return None
     findings = [_check_schedule(write.value, due, cron_job, history) for cron_job in versions]
@@ -381,7 +401,8 @@ def schedules_are_kept(write: Write, history: History) -> Finding:
 def running_jobs_stay(write: Write, history: History) -> Finding:
     """A CronJob deletes a Job only to replace its own, or the oldest of more finished ones than its history may have.
     Otherwise work or results are lost."""
-    job, owner = write.value, controller(write.value)
+    job = write.value
+    owner = controller(write.value)
     specs = [cron_job["spec"] for cron_job in history.versions("cronjobs", owner)]
     replaces = any(spec.get("concurrencyPolicy") == "Replace" for spec in specs)
     if replaces and not all(map(_is_finished, history.versions("jobs", uid(job)))):

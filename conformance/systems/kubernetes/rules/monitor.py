@@ -17,7 +17,8 @@ class Monitor:
     """
 
     def __init__(self, checker: Checker, history: History) -> None:
-        self.checker, self.history = checker, history
+        self.checker = checker
+        self.history = history
         self.checked: set[str] = set()
         self.violations: dict[str, str] = {}
         self.unchecked: dict[str, str] = {}

@@ -36,7 +36,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     on,
 )
 
-NODES, COLLECTOR = "node-controller", "pod-garbage-collector"
+NODES = "node-controller"
+COLLECTOR = "pod-garbage-collector"
 EVICTION_PERIOD_S, SECONDARY_PERIOD_S, UNHEALTHY = 10, 100, 0.55
 """The defaults of 1 / --node-eviction-rate, 1 / --secondary-node-eviction-rate, and --unhealthy-zone-threshold."""
 STARTUP_S, QUARANTINE_S, NODE_PREFIX = 60, 40, 24
@@ -46,7 +47,8 @@ LARGE, ENDED_MAX = 4, 2
 PASS_S = 30
 """The node controller may act for so long on the health that it has noted: it updates the pods of a node one by one."""
 PREFIX = "node.kubernetes.io/"
-FAILURES, OUT_OF_SERVICE = {f"{PREFIX}not-ready", f"{PREFIX}unreachable"}, f"{PREFIX}out-of-service"
+FAILURES = {f"{PREFIX}not-ready", f"{PREFIX}unreachable"}
+OUT_OF_SERVICE = f"{PREFIX}out-of-service"
 PROBLEMS = {
     ("Ready", "False"): "not-ready",
     ("Ready", "Unknown"): "unreachable",
@@ -58,8 +60,10 @@ PROBLEMS = {
 """The taint for each condition of a node and its status."""
 GRACEFUL = NODES, KUBELET, SCHEDULER, "generic-garbage-collector", "namespace-controller", "replicaset-controller"
 """Components that delete pods, but never by force."""
-HEALTH, TAINTS = "concepts/architecture/nodes/#node-controller", "concepts/scheduling-eviction/taint-and-toleration/"
-PODS, RANGES = "concepts/workloads/pods/pod-lifecycle/", "concepts/cluster-administration/networking/"
+HEALTH = "concepts/architecture/nodes/#node-controller"
+TAINTS = "concepts/scheduling-eviction/taint-and-toleration/"
+PODS = "concepts/workloads/pods/pod-lifecycle/"
+RANGES = "concepts/cluster-administration/networking/"
 on_node_update = partial(on, "nodes", by=NODES, when=UPDATES, source=HEALTH)
 on_eviction = partial(on, "pods", by=NODES, when=DELETES, reads="nodes", source=f"{TAINTS}#taint-based-evictions")
 on_collection = partial(on, "pods", by=COLLECTOR, reads="nodes", source=f"{PODS}#pod-garbage-collection")

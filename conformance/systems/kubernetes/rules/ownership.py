@@ -34,7 +34,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
     on,
 )
 
-COLLECTOR, NAMESPACES = "generic-garbage-collector", "namespace-controller"
+COLLECTOR = "generic-garbage-collector"
+NAMESPACES = "namespace-controller"
 FINALIZING = (
     COLLECTOR,
     NAMESPACES,
@@ -43,7 +44,8 @@ FINALIZING = (
     "pv-protection-controller",
     "pvc-protection-controller",
 )
-FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
+FOREGROUND = "foregroundDeletion"
+ORPHAN = "orphan"
 COLLECTION = "concepts/architecture/garbage-collection/"
 EMPTYING = "tasks/administer-cluster/namespaces/#deleting-a-namespace"
 FINALIZERS = "concepts/overview/working-with-objects/finalizers/"
@@ -83,7 +85,8 @@ def _known_dependents(history: History, owner: str, *, must_block: bool = False)
 def owned_objects_stay(write: Write, history: History) -> Finding:
     """The garbage collector deletes an object only if it has owners, all of which are removed, or in foreground deletion.
     Otherwise objects that are in use are lost."""
-    value, references = write.old or {}, owners(write.old)
+    value = write.old or {}
+    references = owners(write.old)
     present = [reference for reference in references if history.before.owner(value, reference)]
     solid = [reference for reference in present if not _has_waited(history, value, reference)]
     return expect(references and not solid, "only removed or waiting owners", _name_all(solid) or "no owner")
@@ -114,7 +117,9 @@ def owners_wait_for_dependents(write: Write, history: History) -> Finding:
 def deletions_propagate(write: Write, history: History) -> Finding:
     """The garbage collector keeps the finalizers of what it deletes. If an owner waits for an object, that in turn waits for its
     dependents, and only one that is part of a circle stops blocking its owners. Otherwise owners go before their dependents."""
-    value, old, new = write.old or {}, finalizers(write.old), finalizers(write.new)
+    value = write.old or {}
+    old = finalizers(write.old)
+    new = finalizers(write.new)
     if not write.deletes:
         if all(_blocks(write.new, owner["uid"]) or not _blocks(value, owner["uid"]) for owner in owners(write.new)):
             return None
@@ -196,9 +201,11 @@ def remaining_objects_shown(write: Write, history: History) -> Finding:
 @on(WRITE, by=FINALIZING, when=(UPDATES, REMOVES), source=FINALIZERS)
 def foreign_finalizers_stay(write: Write, _history: History) -> Finding:
     """A controller removes no finalizer whose domain is not of Kubernetes. Otherwise what that finalizer guards is leaked."""
-    old, new = finalizers(write.old), finalizers(write.new)
+    old = finalizers(write.old)
+    new = finalizers(write.new)
     if write.kind == "namespaces":
-        old, new = old + items(write.old, "spec", "finalizers"), new + items(write.new, "spec", "finalizers")
+        old = old + items(write.old, "spec", "finalizers")
+        new = new + items(write.new, "spec", "finalizers")
     foreign = [finalizer for finalizer in old if "/" in finalizer and "kubernetes.io/" not in finalizer]
     return expect({*foreign} <= {*new}, f"the finalizers {foreign}", new) if foreign else None
 
@@ -261,7 +268,8 @@ def roles_aggregate_what_they_select(history: History) -> Finding:
     roles = history.objects.all("clusterroles")
     aggregated = [role for role in roles if role.get("aggregationRule")]
     for role in aggregated:
-        selectors, rules = items(role, "aggregationRule", "clusterRoleSelectors"), items(role, "rules")
+        selectors = items(role, "aggregationRule", "clusterRoleSelectors")
+        rules = items(role, "rules")
         parts = [part for part in roles if part is not role and any(selects(selector, labels(part)) for selector in selectors)]
         wanted = [rule for part in parts for rule in items(part, "rules")]
         if any(rule not in rules or rule not in wanted for rule in rules + wanted):

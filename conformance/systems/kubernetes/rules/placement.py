@@ -40,7 +40,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding,
 from kubeproof.conformance.systems.kubernetes.rules.volumes import ATTACHMENTS, CLAIMS, VOLUMES, bound_volume
 
 SCHEDULING = "concepts/scheduling-eviction/"
-ASSIGNMENT, PRIORITY = f"{SCHEDULING}assign-pod-node/", f"{SCHEDULING}pod-priority-preemption/"
+ASSIGNMENT = f"{SCHEDULING}assign-pod-node/"
+PRIORITY = f"{SCHEDULING}pod-priority-preemption/"
 EVERY_ADDRESS = "0.0.0.0"
 on_binding = partial(on, "pods", by=SCHEDULER, when=BINDS)
 on_preemption = partial(on, "pods", by=SCHEDULER, when=DELETES, source=f"{PRIORITY}#preemption")
@@ -94,7 +95,8 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
     def declare(check: Filter) -> Rule:
         @wraps(check, assigned=("__name__", "__doc__"))
         def holds(write: Write, history: History) -> Finding:
-            pod, present = write.value, Cache(history.objects, history.objects)
+            pod = write.value
+            present = Cache(history.objects, history.objects)
             if not _is_ours(pod, history):
                 return None
             node = present.find_node(pod)
@@ -128,9 +130,11 @@ def _has_waited(pod: Object, history: History) -> bool:
 
 def _bound_cache(pod: Object, history: History, *, is_mutual: bool) -> Cache:
     """Return the bounds of the scheduler's cache. It has its own bindings, even those that commit after that of this pod."""
-    unknown, versions = [], []
+    unknown = []
+    versions = []
     for write in history.recent_writes("pods"):
-        old, new = write.old, write.value
+        old = write.old
+        new = write.value
         versions += [old or new, new]
         if write.change == BINDS and write.actor == SCHEDULER and write.is_acknowledged and _is_ours(new, history):
             # A later decision may commit first. If its pod has the same constraints, it has kept them for both.
@@ -186,7 +190,8 @@ def requests(pod: Object) -> Amounts:
 @_filter("concepts/configuration/manage-resources-containers/#how-pods-with-resource-requests-are-scheduled", is_mutual=True)
 def capacity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
     """The requests of a node's pods do not exceed what it has of any resource. Otherwise its kubelet rejects the pod."""
-    own, allocatable = requests(pod), amounts(at(node, "status", "allocatable"))
+    own = requests(pod)
+    allocatable = amounts(at(node, "status", "allocatable"))
     total = reduce(plus, map(requests, cache.find_neighbours(pod, node)), own)
     devices = [mapping["resourceName"] for mapping in items(pod, "status", "extendedResourceClaimStatus", "requestMappings")]
     for resource, requested in own.items():
@@ -224,7 +229,9 @@ def ports_are_exclusive(pod: Object, node: Object, cache: Cache) -> Finding:
 
 def _selects_peer(term: Object, pod: Object, other: Object) -> bool:
     """Whether a term or a constraint of a pod selects the labels of another."""
-    selector, ours, theirs = term.get("labelSelector"), labels(pod), labels(other)
+    selector = term.get("labelSelector")
+    ours = labels(pod)
+    theirs = labels(other)
     if not selects(selector, theirs):
         return False
     # The API server may have merged these keys into the selector, with the values that the pod had at its creation.
@@ -237,7 +244,8 @@ def _matches(term: Object, pod: Object, other: Object, objects: Objects) -> bool
     """Whether a term of a pod's affinity is about another pod."""
     if not _selects_peer(term, pod, other):
         return False
-    selector, within = term.get("namespaceSelector"), namespace(other)
+    selector = term.get("namespaceSelector")
+    within = namespace(other)
     if selector is None:
         return within in (term.get("namespaces") or [namespace(pod)])
     return not selector or within in items(term, "namespaces") or selects(selector, labels(objects.get("namespaces", within, "")))
@@ -340,7 +348,8 @@ def skew_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
     nodes = [other for other in cache.objects.all("nodes") if keys <= labels(other).keys()]
     for constraint in constraints:
         others = cache.find_peers(pod, constraint)
-        key, skew = constraint["topologyKey"], constraint["maxSkew"]
+        key = constraint["topologyKey"]
+        skew = constraint["maxSkew"]
         domains = {name(other): labels(other)[key] for other in nodes if _is_eligible(constraint, pod, other)}
         own = _count(constraint, pod, others, domains)[labels(node)[key]] + _selects_peer(constraint, pod, pod)
         if own <= skew:
@@ -364,7 +373,8 @@ def _volumes(pods: Iterable[Object], objects: Objects) -> list[Object]:
 
 def _reaches(node: Object, volume: Object) -> bool:
     """Whether a node is in the topology of a volume. A label of a volume may have several zones."""
-    zones, zone = labels(volume).get(ZONE), labels(node).get(ZONE)
+    zones = labels(volume).get(ZONE)
+    zone = labels(node).get(ZONE)
     return (not zones or not zone or zone in zones.split("__")) and is_among(node, at(volume, "spec", "nodeAffinity", "required"))
 
 
@@ -402,7 +412,8 @@ def volumes_can_be_attached(pod: Object, node: Object, cache: Cache) -> Finding:
         ]
         others += filter(None, [cache.objects.get(VOLUMES, its_name, "") for its_name in attached if its_name])
     for driver in items(cache.objects.get("csinodes", name(node), ""), "spec", "drivers"):
-        before, limit = _handles(others, driver), at(driver, "allocatable", "count")
+        before = _handles(others, driver)
+        limit = at(driver, "allocatable", "count")
         total = len(before | _handles(own, driver))
         if limit is not None and total > max(limit, len(before)):
             return Violation(f"at most {limit} volumes of {driver['name']}", total, node)
@@ -448,7 +459,8 @@ def only_own_pods_are_bound(write: Write, history: History) -> Finding:
 def nominations_are_respected(write: Write, history: History) -> Finding:
     """A pod is bound to a node only if it also fits with the pods of at least its priority that are nominated for it.
     Otherwise they preempt in vain. The real scheduler may drop a nomination before any write shows that."""
-    pod, objects = write.value, history.objects
+    pod = write.value
+    objects = history.objects
     if not (node := objects.get("nodes", node_of(pod))):
         return None
     for other in objects.all("pods"):

@@ -24,7 +24,8 @@ from kubeproof.conformance.systems.kubernetes.objects.states import Objects
 from kubeproof.conformance.systems.kubernetes.objects.writes import DELETES, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import Finding, Violation, converged, on
 
-BUDGETS, BUDGETING = "poddisruptionbudgets", "tasks/run-application/configure-pdb/"
+BUDGETS = "poddisruptionbudgets"
+BUDGETING = "tasks/run-application/configure-pdb/"
 SCALABLE = "replicasets", "deployments", "statefulsets", "replicationcontrollers"
 SLICE_MANAGERS = "endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io"
 ADDRESSES_MAX = 1000
@@ -56,7 +57,8 @@ def _count_needed(objects: Objects, budget: Object) -> float | None:
 
     That is not known if a custom workload has its replicas in another field.
     """
-    least, most = at(budget, "spec", "minAvailable"), at(budget, "spec", "maxUnavailable")
+    least = at(budget, "spec", "minAvailable")
+    most = at(budget, "spec", "maxUnavailable")
     if isinstance(least, int):
         return least
     workloads = [_find_workload(objects, pod) for pod in covered(objects, budget) if controller(pod)]
@@ -111,7 +113,8 @@ def budgets_show_the_allowance(history: History) -> Finding:
     hangs, or evicts too many."""
     objects = history.objects
     for budget in objects.all(BUDGETS):
-        needed, allowed = _count_needed(objects, budget), at(budget, "status", "disruptionsAllowed") or 0
+        needed = _count_needed(objects, budget)
+        allowed = at(budget, "status", "disruptionsAllowed") or 0
         if needed is not None and allowed != (spare := max(0, sum(map(is_healthy, covered(objects, budget))) - needed)):
             return Violation(f"{spare} allowed disruptions", allowed, budget)
     return True if objects.all(BUDGETS) else None
@@ -144,7 +147,8 @@ def endpoints_are_ready_pods(history: History) -> Finding:
     objects = history.objects
     finding: Finding = None
     for service in objects.all("services"):
-        spec, endpoints = service["spec"], objects.get("endpoints", name(service), namespace(service))
+        spec = service["spec"]
+        endpoints = objects.get("endpoints", name(service), namespace(service))
         if spec.get("type") == "ExternalName" or labels(endpoints).get("endpointslice.kubernetes.io/skip-mirror") == "true":
             continue
         family = (spec.get("ipFamilies") or ["IPv4"])[0]

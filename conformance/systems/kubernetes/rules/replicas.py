@@ -39,7 +39,8 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
 
 SETS = {actor: WORKLOADS[actor] for actor in ("replicaset-controller", "replication-controller")}
 DEPLOYER = "deployment-controller"
-SET_PAGE, PAGE = "concepts/workloads/controllers/replicaset/", "concepts/workloads/controllers/deployment/"
+SET_PAGE = "concepts/workloads/controllers/replicaset/"
+PAGE = "concepts/workloads/controllers/deployment/"
 on_replicas = partial(on, "pods", by=SETS, reads=SETS.values(), source=SET_PAGE + "#how-a-replicaset-works")
 on_rollout = partial(on, "replicasets", by=DEPLOYER, when=(CREATES, UPDATES), reads="deployments")
 
@@ -117,7 +118,8 @@ def released_pods_stay(write: Write, history: History) -> Finding:
 def only_orphans_are_adopted(write: Write, history: History) -> Finding:
     """A ReplicaSet that is not being deleted adopts a pod that has no controller, and that its selector matches. Otherwise
     it takes the pods of other workloads, or they are deleted with it."""
-    kind, owner = SETS[write.actor], controller(write.new)
+    kind = SETS[write.actor]
+    owner = controller(write.new)
     if owner in ("", controller(write.old)):
         return None
     if controller(write.old):
@@ -136,7 +138,8 @@ def only_orphans_are_adopted(write: Write, history: History) -> Finding:
 def available_pods_are_counted(write: Write, history: History) -> Finding:
     """A ReplicaSet reports a pod as available only if that has been ready for minReadySeconds. Otherwise a rollout deletes
     old pods before the new ones serve."""
-    count, owner = reported(write.new), uid(write.value)
+    count = reported(write.new)
+    owner = uid(write.value)
     if count <= reported(write.old) or not (versions := history.versions(write.kind, owner)):
         return None
     version = min(versions, key=lambda version: version["spec"].get("minReadySeconds", 0))
@@ -165,7 +168,8 @@ def replicas_are_reached(history: History) -> Finding:
         pods = [*filter(is_active, history.objects.controlled("pods", uid(found)))]
         if len(pods) != size(found) and not has(found, "ReplicaFailure"):
             return Violation(f"{size(found)} active pods", len(pods), found)
-        ready, count = sum(map(is_healthy, pods)), reported(found, "readyReplicas")
+        ready = sum(map(is_healthy, pods))
+        count = reported(found, "readyReplicas")
         return expect(count == ready, f"{ready} readyReplicas", count, found)
 
     return each_of(check(found) for kind in SETS.values() for found in history.objects.all(kind) if not is_deleted(found))
@@ -176,7 +180,8 @@ def replicas_are_reached(history: History) -> Finding:
 
 def limits(deployment: Object) -> tuple[int, int]:
     """Return how many pods a Deployment must keep available, and how many it may have."""
-    replicas, rolling = size(deployment), at(deployment, "spec", "strategy", "rollingUpdate") or {}
+    replicas = size(deployment)
+    rolling = at(deployment, "spec", "strategy", "rollingUpdate") or {}
     if _recreates(deployment):
         return 0, replicas
     surge = pods_of(rolling.get("maxSurge", "25%"), replicas, rounds_up=True)
@@ -244,7 +249,9 @@ def old_pods_go_when_spare(write: Write, history: History) -> Finding:
     sizes = {uid(found): size(found) for found in history.objects.controlled("replicasets", controller(write.value))}
 
     def check(deployment: Object, cache: list[Object]) -> Finding:
-        replicas, latest, active = size(deployment), _latest(deployment, cache), [*filter(size, cache)]
+        replicas = size(deployment)
+        latest = _latest(deployment, cache)
+        active = [*filter(size, cache)]
         is_scaled = deployment["spec"].get("paused") or {_noted(found, "desired-replicas") for found in active} - {replicas, -1}
         if is_scaled and len(active) > 1:
             return True
@@ -305,7 +312,8 @@ def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
 
     def check(deployment: Object, cache: list[Object]) -> Finding:
         kept = [found for found in cache if uid(found) not in deleted and not is_deleted(found)]
-        old, least = len(kept) - bool(_latest(deployment, kept)), deployment["spec"].get("revisionHistoryLimit", 10)
+        old = len(kept) - bool(_latest(deployment, kept))
+        least = deployment["spec"].get("revisionHistoryLimit", 10)
         return expect(old >= least, f"{least} old ReplicaSets to stay", old, deployment)
 
     caches = [*history.recent_controlled("replicasets", controller(write.value))]
@@ -326,7 +334,8 @@ def new_pods_wait_as_specified(write: Write, history: History) -> Finding:
     proceeds before new pods have proved themselves."""
     if size(write.new) <= size(write.old) and not write.creates:
         return None
-    versions, got = _deployments(write, history), write.value["spec"].get("minReadySeconds", 0)
+    versions = _deployments(write, history)
+    got = write.value["spec"].get("minReadySeconds", 0)
     replica_sets = history.objects.controlled("replicasets", controller(write.value))
     if not write.creates and any(_latest(version, replica_sets) is not write.new for version in versions):
         return None
@@ -341,7 +350,8 @@ def rollouts_complete(history: History) -> Finding:
 
     def check(found: Object) -> Finding:
         replica_sets = history.objects.controlled("replicasets", uid(found))
-        latest, pods = _latest(found, replica_sets), _pods(history.objects, replica_sets)
+        latest = _latest(found, replica_sets)
+        pods = _pods(history.objects, replica_sets)
         new = [pod for pod in pods if latest and controller(pod) == uid(latest) and is_active(pod)]
         is_waiting = _recreates(found) and any(map(is_deleted, pods))
         is_waiting = is_waiting or not all(is_available(pod, found, history.now - history.skew_s) for pod in new)

@@ -44,7 +44,8 @@ def _end(status: Object) -> Object | None:
 
 
 def _is_true(status: Object, container: Container, now: float) -> bool:
-    run, end = container.run, _end(status)
+    run = container.run
+    end = _end(status)
     if run is None or run.ends > now:
         return ("running" in status["state"]) == bool(run) and status["restartCount"] == container.restarts and not end
     return end is not None and (end["exitCode"], status["restartCount"]) == (run.exit_code, container.restarts)
@@ -52,7 +53,8 @@ def _is_true(status: Object, container: Container, now: float) -> bool:
 
 def _is_reported_truly(pod: Object, history: History) -> bool:
     containers = {each.name: each for each in history.machines[node_of(pod)].pods[uid(pod)].containers}
-    statuses, main = _statuses(pod), [spec["name"] for spec in pod["spec"]["containers"]]
+    statuses = _statuses(pod)
+    main = [spec["name"] for spec in pod["spec"]["containers"]]
     if statuses.keys() != containers.keys() or not all(_is_true(statuses[key], containers[key], history.now) for key in statuses):
         return False
     inits = [spec["name"] for spec in items(pod, "spec", "initContainers") if not is_sidecar(spec)]
@@ -60,7 +62,8 @@ def _is_reported_truly(pod: Object, history: History) -> bool:
         return False
     if any(status["ready"] and key not in inits and "running" not in status["state"] for key, status in statuses.items()):
         return False
-    have_started, runs = all(containers[key].run for key in main), any("running" in each["state"] for each in statuses.values())
+    have_started = all(containers[key].run for key in main)
+    runs = any("running" in each["state"] for each in statuses.values())
     is_over = not runs and all("terminated" in statuses[key]["state"] for key in main)
     return has_ended(pod) or (not is_over and pod["status"]["phase"] == ("Running" if have_started else "Pending"))
 
@@ -104,12 +107,15 @@ def containers_end_for_a_reason(write: Write, history: History) -> Finding:
     finding: Finding = None
     if is_deleted(pod) or "startTime" not in pod["status"] or is_overdue(pod, history.now):
         return None
-    before, statuses = _statuses(write.old), _statuses(pod)
+    before = _statuses(write.old)
+    statuses = _statuses(pod)
     for key, spec in _specs(pod).items():
-        old, status = before.get(key), statuses[key]
+        old = before.get(key)
+        status = statuses[key]
         end = _end(status) or at(status, "lastState", "terminated")
         if end and old and "running" in old["state"] and end["startedAt"] == old["state"]["running"]["startedAt"]:
-            how, lasted_s = history.machines[node_of(pod)].behaviours(pod, spec), history.now - seconds(end["startedAt"])
+            how = history.machines[node_of(pod)].behaviours(pod, spec)
+            lasted_s = history.now - seconds(end["startedAt"])
             is_done = lasted_s >= how.ends_s and end["exitCode"] == how.exit_code
             is_killed = old["image"] != spec["image"] or (not how.is_alive and lasted_s > _patience_s(spec))
             if not (is_done or is_killed or (is_sidecar(spec) and has_ended(pod))):

@@ -25,8 +25,11 @@ from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.conformance.systems.kubernetes.objects.writes import CREATES, DELETES, KUBELET, SCHEDULER, UPDATES, Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import SCRIPT, Finding, Violation, converged, expect, on
 
-VOLUMES, CLAIMS, ATTACHMENTS = "persistentvolumes", "persistentvolumeclaims", "volumeattachments"
-BINDER, RESIZER = "persistent-volume-binder", "external-resizer"
+VOLUMES = "persistentvolumes"
+CLAIMS = "persistentvolumeclaims"
+ATTACHMENTS = "volumeattachments"
+BINDER = "persistent-volume-binder"
+RESIZER = "external-resizer"
 DRIVER = "disk.kubeproof.io"
 """The provisioner of the reference's cloud. Logs do not tell those of real clouds from users."""
 PAGE = "concepts/storage/persistent-volumes/"
@@ -58,7 +61,8 @@ def _capacity(value: Object | None, part: str = "spec") -> str | None:
 
 def satisfies(volume: Object, claim: Object) -> bool:
     """Whether a volume has the size, modes, class and labels that a claim requests, and is reserved for no other."""
-    offered, wanted = volume["spec"], claim["spec"]
+    offered = volume["spec"]
+    wanted = claim["spec"]
     reservation = offered.get("claimRef")
     if reservation and (reservation.get("namespace"), reservation.get("name")) != (namespace(claim), name(claim)):
         return False
@@ -86,7 +90,8 @@ def _may_get(claim: Object, volume: Object) -> bool:
 def volumes_keep_their_claim(write: Write, history: History) -> Finding:
     """A volume is given to a claim only if it is free and satisfies it, and is taken only from a claim that has another, or to
     be recycled. Otherwise a pod gets the data of another."""
-    old, new = claimant(write.old), claimant(write.new)
+    old = claimant(write.old)
+    new = claimant(write.new)
     if write.old is None or old == new:
         return None
     if not old:
@@ -138,7 +143,8 @@ def _uses(pod: Object, claim: Object) -> bool:
 @on(CLAIMS, by="pvc-protection-controller", reads="pods", source=f"{PAGE}#storage-object-in-use-protection")
 def claims_in_use_stay(write: Write, history: History) -> Finding:
     """A claim keeps its protection while a pod on a node uses it. Otherwise the volume is deleted under a running pod."""
-    claim, users = write.value, []
+    claim = write.value
+    users = []
     if "kubernetes.io/pvc-protection" not in {*finalizers(write.old)} - {*finalizers(write.new)}:
         return None
     for state in history.fresh("pods"):
@@ -166,7 +172,8 @@ def bindings_are_mutual(history: History) -> Finding:
 def disks_suit_their_claim(write: Write, history: History) -> Finding:
     """The reference's provisioner creates one disk for a claim of its own class: as large as requested, and in a zone that the
     class allows. If the class waits for a pod, it is the zone of the selected node. Otherwise the disk is of no use."""
-    volume, objects = write.value, history.objects
+    volume = write.value
+    objects = history.objects
     claim = history.versions(CLAIMS, claimant(volume))[-1]
     class_ = objects.get("storageclasses", _class_of(claim)) or {}
     (zone,) = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"][0]["values"]
@@ -192,7 +199,8 @@ def disks_are_changed_safely(write: Write, history: History) -> Finding:
     for attachment in history.objects.all(ATTACHMENTS):
         if write.deletes and at(attachment, "spec", "source", "persistentVolumeName") == name(write.value):
             return Violation("no attachment", name(attachment))
-    old, new = _capacity(write.old), _capacity(write.value)
+    old = _capacity(write.old)
+    new = _capacity(write.value)
     return expect(amount(new) >= amount(old), f"at least {old}", new)
 
 

@@ -130,8 +130,11 @@ class Execution(Processes):
     ) -> None:
         self.steps: list[Step] = []
         self.offers: defaultdict[int, list[Fault]] = defaultdict(list)
-        self._script, self._is_setup = script, setup is None
-        self._kinds, self._faults, self._points = kinds, deque(faults), 0
+        self._script = script
+        self._is_setup = setup is None
+        self._kinds = kinds
+        self._faults = deque(faults)
+        self._points = 0
         self._actions = deque(script.setup if setup is None else script.actions)
         self._checker = Checker(() if setup is None else [*script.rules, *script.hazards])
         self._rivals: list[Send | None] = []
@@ -146,7 +149,8 @@ class Execution(Processes):
         """Each faulty watch recovers when so many actions are left. The text names it."""
         self._delivered: set[Connection] = set()
         """The watches that have had their chance of a fault during the present action."""
-        self._delay, self._failing = Delay(()), Fail()
+        self._delay = Delay(())
+        self._failing = Fail()
         self._is_reading = self._is_converging = False
         self._cached_at_turn: Cached | None = None
         try:
@@ -159,7 +163,8 @@ class Execution(Processes):
         cloud = self._cloud
         if setup is None:
             return History(START, cloud, {node: Machine(node, number) for number, node in enumerate(self._script.kubelets, 1)})
-        old, cloud.state = setup.history, setup.history.cloud.state
+        old = setup.history
+        cloud.state = setup.history.cloud.state
         machines = {node: _copy(machine) for node, machine in old.machines.items()}
         return old.copy(cloud=cloud, machines=machines, views={}, flags=self._script.flags)
 
@@ -213,7 +218,8 @@ class Execution(Processes):
             self._catch_up()
 
     def _send_as_user(self, request: Request, *, is_forbidden: bool) -> None:
-        read, self.history.read = self.history.read, self.history.count
+        read = self.history.read
+        self.history.read = self.history.count
         revision = self._api.revision
         response = self._api.handle(request)
         self.history.read = read  # it may have come in the midst of another request
@@ -295,7 +301,8 @@ class Execution(Processes):
             return NO_EVENTS
         if "watch" in request.query:
             return self._watch(process, request)
-        subject, writes = _subject(request), self.history.count
+        subject = _subject(request)
+        writes = self.history.count
         if not self._is_reading:
             self.history.read, self._is_reading = writes, request.method == "GET"
         failure = f"{request.method} {request.path} of {process} fails with status 500"
@@ -310,7 +317,8 @@ class Execution(Processes):
         return response
 
     def _watch(self, process: str, request: Request) -> Response:
-        response, kind = self._api.handle(request), collection_of(request.path)[0].plural
+        response = self._api.handle(request)
+        kind = collection_of(request.path)[0].plural
         name = f"the watch of {process} on {kind}"
 
         def choose(connection: Connection) -> str:
@@ -336,7 +344,8 @@ class Execution(Processes):
         self._may_race(process, CLOUD, f"{process} calls {call}")
         if self._choose(process, CLOUD, {ERROR: f"the cloud refuses {call}"}, call):
             return Refusal("the cloud is unavailable")
-        before, result = self.history.cloud.state.resources, answer()
+        before = self.history.cloud.state.resources
+        result = answer()
         if self.history.cloud.state.resources != before:
             self._note("call", f"{process} calls {call}", CLOUD, call)
             self._may_crash(process, CLOUD)
@@ -344,7 +353,8 @@ class Execution(Processes):
 
     def _before_access(self, request: Request) -> None:
         if self._rivals:
-            (rival, *later), self._rivals = self._rivals, []
+            (rival, *later) = self._rivals
+            self._rivals = []
             if rival:
                 self._act(rival)
             self._rivals = later
@@ -409,7 +419,9 @@ class Execution(Processes):
             findings = self._checker.check_event(kind, cause, self.history)
         kept = frozenset([id_ for id_, finding in findings.items() if finding])
         violated = {id_: describe(finding) for id_, finding in findings.items() if is_violated(finding)}
-        objects, now, violation = self.history.objects, self.history.now, "; ".join(violated.values())
+        objects = self.history.objects
+        now = self.history.now
+        violation = "; ".join(violated.values())
         cached = self._cached_at_turn or read_cached(self._running.get(MANAGER), self.history)
         self.steps.append(Step(name, what, objects, kept, frozenset(violated), now, cause, process, violation, cached))
         if violated.keys() - {rule.id for rule in self._script.hazards}:

@@ -31,7 +31,9 @@ class Executions:
     """The system. Its one component is the whole cluster."""
 
     def __init__(self, script: Script, kinds: frozenset[str], faults_max: int) -> None:
-        self.script, self._kinds, self._faults_max = script, kinds, faults_max
+        self.script = script
+        self._kinds = kinds
+        self._faults_max = faults_max
         self._done: dict[tuple[Fault, ...], tuple[list[Step], dict[int, list[Fault]]]] = {}
 
     @cached_property

@@ -15,7 +15,8 @@ from kubeproof.impl.node import NO_BUGS, Kubelet, Machine
 from kubeproof.impl.node.kubelet import pods_controller
 from kubeproof.impl.scheduler import SchedulerProcess
 
-SCHEDULER, KUBELET = "kube-scheduler", "kubelet/"
+SCHEDULER = "kube-scheduler"
+KUBELET = "kubelet/"
 
 
 def starts(script: Script, history: History) -> dict[str, Start]:

@@ -113,7 +113,9 @@ class Resync:
     """The resync of a cluster in which no process has work."""
 
     def __init__(self, api: Api, history: History, script: Script) -> None:
-        self._api, self._history, self._script = api, history, script
+        self._api = api
+        self._history = history
+        self._script = script
         self._changes: list[Write | str] = []
         """The effects of the present key."""
         self._copy: Handle | None = None
@@ -132,7 +134,8 @@ class Resync:
             return
         view = process.workers.view
         for controller, state in process.workers.states(self._history.now):
-            timers, memories = dict(state.queue.waiting), dict(state.memory)
+            timers = dict(state.queue.waiting)
+            memories = dict(state.memory)
             failed = dict(state.queue.failures)
             polls = bool(controller.starts) or controller.name in POLLING
             for key in _find_keys(controller, view, machine):
@@ -158,7 +161,8 @@ class Resync:
 
     def _try(self, task: _Task, after_s: float, passes: int) -> list[Overdue]:
         """Return the first change of some passes, if there is one, and undo all. The first pass starts after some seconds."""
-        self._changes, self._copy = [], None
+        self._changes = []
+        self._copy = None
         self._cloud = self._history.cloud.state
         memory = task.memory
         with self._restoring(task.machine):
@@ -201,7 +205,8 @@ class Resync:
 
     def _schedule_again(self, scheduler: Scheduler) -> Iterator[Overdue]:
         """Let a copy of the scheduler observe all pending pods as new ones, except those that back off after an error."""
-        now, configuration = self._history.now, self._script.scheduler
+        now = self._history.now
+        configuration = self._script.scheduler
         if configuration is None or all(map(node_of, self._history.objects.all("pods"))):
             return
         state = scheduler.export(now)

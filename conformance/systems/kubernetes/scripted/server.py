@@ -38,8 +38,10 @@ class Api(ReportingServer):
         interrupt: Callable[[Request], None],
         note: Callable[[Write], None],
     ) -> None:
-        self._history, self._webhooks = history, script.webhooks
-        self._interrupt, self._note = interrupt, note
+        self._history = history
+        self._webhooks = script.webhooks
+        self._interrupt = interrupt
+        self._note = note
         self._unobserved: list[Event] = []
         store = _copy_store(setup)
         options = {"store": store, "bugs": NO_BUGS, "access": script.access, "bootstraps": False}
@@ -70,12 +72,14 @@ class Api(ReportingServer):
         """Hold the events back while the script lets the caches lag."""
         self._unobserved += events
         if self._unobserved and not self._history.is_cache_behind:
-            events, self._unobserved = self._unobserved, []
+            events = self._unobserved
+            self._unobserved = []
             super().update_caches(events)
 
     def _add(self, write: Write) -> None:
         """Scripts name their custom kinds by the plural alone."""
-        old, new = _without_managed_fields(write.old), _without_managed_fields(write.new)
+        old = _without_managed_fields(write.old)
+        new = _without_managed_fields(write.new)
         write = write._replace(kind=write.kind.partition(".")[0], old=old, new=new, time=self._history.now)
         self._history.add(write)
         self._note(write)

@@ -17,8 +17,10 @@ class Connection:
     def __init__(self, watch: Watch, kind: str, choose: Callable[[Connection], str]) -> None:
         self.notify: Callable[[], None] = lambda: None
         self.has_ended = False
-        self.kind, self.fault = kind, ""
-        self._watch, self._choose = watch, choose
+        self.kind = kind
+        self.fault = ""
+        self._watch = watch
+        self._choose = choose
         self._pending: list[Event] = []
         watch.notify = lambda: self.notify()
 
@@ -30,7 +32,8 @@ class Connection:
                 self.fault = self._choose(self)
         if self.fault:
             return []
-        events, self._pending = self._pending, []
+        events = self._pending
+        self._pending = []
         self.has_ended |= self._watch.has_ended
         return events
 
@@ -38,7 +41,8 @@ class Connection:
         """End the fault."""
         if self.fault != DELAY:
             self.close()
-            self._pending, self.has_ended = [GONE] if self.fault == EXPIRE else [], True
+            self._pending = [GONE] if self.fault == EXPIRE else []
+            self.has_ended = True
         self.fault = ""
         self.notify()
 

@@ -41,5 +41,7 @@ class Broken(Exception):
 
     def __init__(self, property_: str, reason: str, actor: str = "", request: Request | None = None) -> None:
         super().__init__(reason)
-        self.property, self.actor, self.request = property_, actor, request
+        self.property = property_
+        self.actor = actor
+        self.request = request
         self.line: int | None = None

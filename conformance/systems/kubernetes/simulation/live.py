@@ -71,7 +71,8 @@ class LiveCluster:
         """`report` is called for each fault."""
         self.world = World(plan.seed)
         self._recording = Recording(self.world, plan.options() | msgspec.to_builtins(live), file, is_judged=False)
-        is_external, bugs = plan.topology == "external", switched_on(plan.bugs)
+        is_external = plan.topology == "external"
+        bugs = switched_on(plan.bugs)
         options = Options(
             plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without, token_key=live.token_key, libraries=LIBRARIES
         )

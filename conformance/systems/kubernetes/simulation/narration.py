@@ -38,7 +38,8 @@ def sentence_of(event: Event) -> str | None:
 
 
 def _of_request(sender: str, audit: Mapping[str, Any]) -> str:
-    code, target = audit["responseStatus"]["code"], audit.get("objectRef")
+    code = audit["responseStatus"]["code"]
+    target = audit.get("objectRef")
     if target and audit["verb"] in METHODS:
         body = json.dumps(audit.get("requestObject")).encode()
         request = Request.to(METHODS[audit["verb"]], audit["requestURI"], body=body)

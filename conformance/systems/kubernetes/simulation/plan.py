@@ -14,7 +14,8 @@ from kubeproof.impl.sim.world import SEED_MAX
 
 ALL = "all"
 TOPOLOGIES = "stacked", "external"
-MASTERS_MAX, NODES_MAX = 9, 250
+MASTERS_MAX = 9
+NODES_MAX = 250
 
 
 class Plan(NamedTuple):

@@ -30,9 +30,12 @@ class Recording:
         """Whether the Run is complete. The cluster may go on, until its periodic controllers have converged, too."""
         self.proposed: Callable[[Call, TxnRequest], None] = lambda *_: None
         self.judge_answer: Callable[[Call, Response], object] = lambda *_: None
-        self._world, self._begin_s = world, float(options.get("begin_s", BEGIN_S))
+        self._world = world
+        self._begin_s = float(options.get("begin_s", BEGIN_S))
         header = Header(system="kubernetes", source="kubeproof simulate", options=dict(options))
-        self._lines, self._file, self._is_judged = bytearray(), file, is_judged
+        self._lines = bytearray()
+        self._file = file
+        self._is_judged = is_judged
         self._writer = RunWriter(self, header)
 
     def write(self, line: bytearray) -> None:

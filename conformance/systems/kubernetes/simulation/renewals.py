@@ -22,7 +22,8 @@ class Renewals:
     """Looks at each answer of an API server."""
 
     def __init__(self, history: History, checked: set[str]) -> None:
-        self._history, self._checked = history, checked
+        self._history = history
+        self._checked = checked
         self._rejected: Counter[str] = Counter()
         """The renewals of each client that were rejected since it has read its Lease."""
 
@@ -36,7 +37,8 @@ class Renewals:
             return
         self._checked.add("rejected_leaders_look")
         self._rejected[call.sender] += 1
-        name, holder = request.path.removeprefix(LEASES), json.decode(request.body)["spec"]["holderIdentity"]
+        name = request.path.removeprefix(LEASES)
+        holder = json.decode(request.body)["spec"]["holderIdentity"]
         lease = self._history.objects.get("leases", name, "kube-system")
         if self._rejected[call.sender] == IN_VAIN and holder == at(lease, "spec", "holderIdentity"):
             raise Broken("rejected_leaders_look", f"{call.sender} renews {name} with an old version again and again", call.sender)

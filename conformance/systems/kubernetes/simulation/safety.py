@@ -89,10 +89,12 @@ class Safety:
 
     def catch_up(self) -> None:
         """Let the history have the present time and cloud, and check the calls that the cloud has got meanwhile."""
-        cluster, history = self._cluster, self.history
+        cluster = self._cluster
+        history = self.history
         now = history.now = cluster.options.begin_s + cluster.world.now_ms / 1000
         history.forget_until(now - LAG_S)
-        known, resources = history.cloud.state, cluster.cloud.state.resources
+        known = history.cloud.state
+        resources = cluster.cloud.state.resources
         past = known.past if resources is known.resources else (*known.past, (now, known.resources))
         history.cloud.state = State(resources, past=tuple([(end, old) for end, old in past if end > now - CLOUD_LAG_S]))
         for call in cluster.cloud.changes[self._cloud_calls :]:

@@ -91,7 +91,8 @@ class _Simulation:
         self._recording = Recording(self._world, plan.options(), file)
         workloads = {name: WORKLOADS[name] for name in plan.workload}
         flags = Flags(**{name: value for each in workloads.values() for name, value in each.flags.items()})
-        is_external, bugs = plan.topology == "external", switched_on(plan.bugs)
+        is_external = plan.topology == "external"
+        bugs = switched_on(plan.bugs)
         nodes = plan.nodes + sum(each.spare_nodes for each in workloads.values())
         options = Options(plan.masters, nodes, is_external, bugs, times=SHORT, flags=flags)
         self._cluster = Cluster(self._world, options, self._recording)

@@ -19,7 +19,8 @@ class Streams:
     """Each line is given to `write`. The initial events of a watch are a list."""
 
     def __init__(self, component: Component, write: Callable[[dict[str, Any]], object]) -> None:
-        self._component, self._write = component, write
+        self._component = component
+        self._write = write
         self._watches: dict[Hashable, int] = {}
         """The watches that have begun, by connection, server and number of the request."""
         self._initial: dict[Hashable, list[Event]] = {}
@@ -40,7 +41,8 @@ class Streams:
                 continue
             metadata = event.object["metadata"]
             if event.type == "BOOKMARK" and INITIAL_EVENTS_END.keys() <= metadata.get("annotations", {}).keys():
-                items, version = [each.object for each in self._initial.pop(key, [])], metadata["resourceVersion"]
+                items = [each.object for each in self._initial.pop(key, [])]
+                version = metadata["resourceVersion"]
                 self._write({"kind": "LIST", **base, "param_resourceVersion": "", "resourceVersion": version, "items": items})
                 self._begin(key, base, version)
             else:

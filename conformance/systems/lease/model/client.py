@@ -26,9 +26,14 @@ from kubeproof.impl.store.requests import (
     TxnRequest,
 )
 
-KEEPALIVES, REVOCATIONS = "keepalives", "revocations"
-GRANT, KEEP_ALIVE, REVOKE, LOCK = "lease_grant", "lease_keep_alive", "lease_revoke", "lock"
-STOP, WRITE = Event("work_stop"), Event("work_write")
+KEEPALIVES = "keepalives"
+REVOCATIONS = "revocations"
+GRANT = "lease_grant"
+KEEP_ALIVE = "lease_keep_alive"
+REVOKE = "lease_revoke"
+LOCK = "lock"
+STOP = Event("work_stop")
+WRITE = Event("work_write")
 TICK = Event("tick")
 """The client's part of time passing. Clients live in real time."""
 
@@ -177,7 +182,8 @@ class ClientComponent:
             case Locked(_, token):
                 return Step(state._replace(token=token, works=True))
             case Ensured(context):
-                was_granted, was_revoked = state.since_granted is not None, state.end is not End.LIVES
+                was_granted = state.since_granted is not None
+                was_revoked = state.end is not End.LIVES
                 return Step(self._with(state, context, Keepalive(Result.WAITING, 0, was_granted, was_revoked)))
             case Answered(context, result):
                 return self._answered(state, context, result)

@@ -215,7 +215,8 @@ class LogComponent:
 
     def _confirmation(self, state: Log, context: int) -> Confirmation:
         checkpoints = tuple((id_, left) for id_, _, left in history_of(state.entries).leases if left)
-        granted, revoked = granted_by(state.entries), revoked_by(state.entries)
+        granted = granted_by(state.entries)
+        revoked = revoked_by(state.entries)
         return Confirmation(context, len(state.entries), state.term, granted, revoked, checkpoints)
 
     def _append(self, state: Log, proposal: Proposal) -> Step | None:

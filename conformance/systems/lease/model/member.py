@@ -44,14 +44,19 @@ from kubeproof.impl.store import Backend, Options, Server, ServerState
 from kubeproof.impl.store.requests import LeaseKeepAliveResponse, LeaseRevokeRequest
 from kubeproof.impl.store.state import LeaseState
 
-TERMS, CRASHES = "terms", "crashes"
+TERMS = "terms"
+CRASHES = "crashes"
 
-CAMPAIGN, HEAR = Event("campaign", costs=TERMS), Event("hear_of_newer_term")
-APPLY, REPLAY = Event("apply"), Event("replay")
+CAMPAIGN = Event("campaign", costs=TERMS)
+HEAR = Event("hear_of_newer_term")
+APPLY = Event("apply")
+REPLAY = Event("replay")
 FIND = Event("lessor_tick")
 """The lessor looks for expired leases and for leases due for a checkpoint."""
-READ_INDEX, CONFIRMED = "read_index", "leader_confirmed"
-COMMIT, CRASH = Event("backend_commit"), Event("crash", costs=CRASHES)
+READ_INDEX = "read_index"
+CONFIRMED = "leader_confirmed"
+COMMIT = Event("backend_commit")
+CRASH = Event("crash", costs=CRASHES)
 CLOCK = "clock"
 
 

@@ -125,11 +125,13 @@ class Map:
     """Maps steps. Facts are computed once for all states with the same view."""
 
     def __init__(self, world: World, system: LeaseSystem) -> None:
-        self.system, self.passages = system, world.universes[spec.Passage]
+        self.system = system
+        self.passages = world.universes[spec.Passage]
         lease_of = {a: x for (a,), x in world.values[spec.lease_of].items()}
         members, terms, leases = (world.universes[sort] for sort in (spec.Member, spec.Term, spec.Lease))
         self.views = Views(members, terms, leases, lease_of, system.members[0].tick_ms)
-        self._seen, self._remembered = Once(self.views.seen), Once(remembered)
+        self._seen = Once(self.views.seen)
+        self._remembered = Once(remembered)
         self._log = Once(self.views.log)
         self._clients = [Once(partial(self.views.client, each)) for each in system.clients]
         self._members: dict[tuple[int, Seen], Known] = {}

@@ -43,7 +43,9 @@ def calls_of_member(
     m: int, before: Member, cause: object, step: Step, seen: tuple[Seen, Seen], passages: Sequence[Passage]
 ) -> Iterator[Proposes]:
     """The actions of a member's step. `seen` is the view of the member before and after it."""
-    after, t, (was, has) = step.state, before.leases.term, seen
+    after = step.state
+    t = before.leases.term
+    (was, has) = seen
     assert isinstance(after, Member)
     match cause:
         case Deposed():
@@ -112,7 +114,8 @@ def calls_of_log(before: Log, cause: object) -> Iterator[Proposes]:
 def _appended(before: Log, proposal: Proposal) -> Iterator[Proposes]:
     """The action of an appended entry. Granting a lease twice, or changing a revoked one, has no effect."""
     at = {"m": before.leader if proposal.term == NO_TERM else proposal.member, "t": before.term}
-    granted, revoked = granted_by(before.entries), revoked_by(before.entries)
+    granted = granted_by(before.entries)
+    revoked = revoked_by(before.entries)
     match proposal.request:
         case LeaseGrantRequest(_, x) if x not in granted:
             yield "grant", {**at, "x": x}

@@ -149,7 +149,8 @@ class Views:
 
     def _all_of_earlier_terms(self, state: Member, term: int) -> Told:
         """When a term begins, the member has all entries of earlier terms."""
-        granted, revoked = granted_by(state.entries), revoked_by(state.entries)
+        granted = granted_by(state.entries)
+        revoked = revoked_by(state.entries)
         earlier = [(x, t) for x, t in product(self.leases, self.terms) if t < term]
         return Told(
             (
@@ -163,8 +164,10 @@ class Views:
 
     def log(self, state: Log) -> Known:
         """The facts about the log."""
-        known, left = Known(), {id_: left for id_, _, left in history_of(state.entries).leases}
-        granted, revoked = granted_by(state.entries), revoked_by(state.entries)
+        known = Known()
+        left = {id_: left for id_, _, left in history_of(state.entries).leases}
+        granted = granted_by(state.entries)
+        revoked = revoked_by(state.entries)
         owners = {lease_of_lock(each.request) for each in state.entries if isinstance(each.request, TxnRequest)}
         begun = _first_terms(state)
         for t in self.terms:
@@ -201,7 +204,8 @@ class Views:
         known = Known()
         known.set(spec.working, (client.lease,), state.works)
         for place in range(client.keepalives):
-            a, asked = client.context(place), place < len(state.keepalives)
+            a = client.context(place)
+            asked = place < len(state.keepalives)
             known.set(spec.asked, (a,), asked)
             if not asked:
                 set_false(known, self.unconfirmed(a))

@@ -44,10 +44,13 @@ class Process:
 
     def __init__(self, monitor: Monitor, stream: Stream, lease: Lease, identity: str) -> None:
         self.knowledge = Knowledge(monitor, lease, identity, TIMES)
-        self.knowledge.now, self._skew_s = stream.below(1000), stream.below(100)
+        self.knowledge.now = stream.below(1000)
+        self._skew_s = stream.below(100)
         self.candidate = Candidate("lock", identity, self.times[0], stream.between)
         self.awaited: Exchange | None = None
-        self._monitor, self._led, self._written = monitor, False, 0
+        self._monitor = monitor
+        self._led = False
+        self._written = 0
 
     @property
     def times(self) -> tuple[float, float]:
@@ -70,7 +73,8 @@ class Process:
 
     def sends(self, calls: list[Call], *, holds: bool = False) -> list[Exchange]:
         """Check the end of a step, in which the candidate may have learned that it `holds` the lease."""
-        candidate, now = self.candidate, self.knowledge.now
+        candidate = self.candidate
+        now = self.knowledge.now
         exchanges = [Exchange(self, call.number, _request(candidate.identity, call), now) for call in calls]
         for each in exchanges:
             self.knowledge.check_write(each.request)
@@ -90,7 +94,9 @@ class Candidates:
     """An execution of two candidates, which restart when they have lost the lease."""
 
     def __init__(self, monitor: Monitor, stream: Stream) -> None:
-        self._monitor, self._stream, self._lease = monitor, stream, Lease(monitor)
+        self._monitor = monitor
+        self._stream = stream
+        self._lease = Lease(monitor)
         self._processes: dict[str, Process] = {}
         self._exchanges: list[Exchange] = []
         self._haste = stream.choose((0.5, 0.7, 0.9))
@@ -137,7 +143,8 @@ def _request(identity: str, call: Call) -> Request:
     if not call.request.body:
         return Request(identity, call.number, VERBS[call.request.method])
     lease = json.loads(call.request.body)
-    spec, version = lease["spec"], int(lease["metadata"].get("resourceVersion", 0))
+    spec = lease["spec"]
+    version = int(lease["metadata"].get("resourceVersion", 0))
     record = LeaderElectionRecord(
         spec["holderIdentity"], spec["leaseDurationSeconds"] * PER_S, None, None, spec["leaseTransitions"]
     )

@@ -58,17 +58,22 @@ class Process:
     """An elector, with the rules for each of its steps."""
 
     def __init__(self, monitor: Monitor, lease: Lease, identity: str, options: Options) -> None:
-        self.elector, self.knowledge = Elector(identity, options), Knowledge(monitor, lease, identity, options)
+        self.elector = Elector(identity, options)
+        self.knowledge = Knowledge(monitor, lease, identity, options)
         self.state = self.elector.initial()
         self.awaited: Request | None = None
-        self._monitor, self._options = monitor, options
+        self._monitor = monitor
+        self._options = options
 
     def take(self, event: Event, request: Request | None = None) -> list[Call] | None:
         """Take a step if it is enabled, and return its calls. A response comes with its `request`."""
-        before, step = self.state, self.elector.step(self.state, event)
+        before = self.state
+        step = self.elector.step(self.state, event)
         if step is None:
             return None
-        monitor, (self.state, outputs), acquired = self._monitor, step, 0
+        monitor = self._monitor
+        (self.state, outputs) = step
+        acquired = 0
         monitor.step(self.elector.identity, f"handles {event}")
         if isinstance(event, Tick):
             self.knowledge.now += event.ticks
@@ -88,7 +93,9 @@ class Process:
         return calls
 
     def _check_write(self, request: Request, before: ElectorState) -> None:
-        options, state, require = self._options, self.state, self._monitor.require
+        options = self._options
+        state = self.state
+        require = self._monitor.require
         if request.record is None:
             return
         if request.record.holder_identity:
@@ -103,7 +110,9 @@ class Process:
         require(rules.RELEASE, not (options.recovery and options.write_gate and works(state)), "it releases with an open gate")
 
     def _check_context(self, before: ElectorState, event: Event, called: list[CallbackKind]) -> None:
-        state, options, require = self.state, self._options, self._monitor.require
+        state = self.state
+        options = self._options
+        require = self._monitor.require
         if event is Signal.CRASH:
             require(rules.CALLBACKS, not state.working and not state.guarded, "its work survives the crash")
             return
@@ -121,7 +130,10 @@ class Process:
 
     def _check_leader(self, before: ElectorState, acquired: int) -> None:
         """Check the state after a step in which the elector has learned that it wrote the version `acquired`, if not 0."""
-        monitor, state, options, knowledge = self._monitor, self.state, self._options, self.knowledge
+        monitor = self._monitor
+        state = self.state
+        options = self._options
+        knowledge = self.knowledge
         self._monitor.expect(rules.CALLBACKS, "whether it acts as leader", guarded_leader(state), state.guarded and works(state))
         if guarded_leader(state) > guarded_leader(before) or works(state) > works(before):
             monitor.require(rules.ACQUIRED, acquired, "it leads without a successful write")
@@ -150,10 +162,13 @@ class Electors:
     """An execution of two or three electors."""
 
     def __init__(self, monitor: Monitor, stream: Stream) -> None:
-        self._monitor, self._stream, self._lease = monitor, stream, Lease(monitor)
+        self._monitor = monitor
+        self._stream = stream
+        self._lease = Lease(monitor)
         self._processes = [Process(monitor, self._lease, identity, self._options()) for identity in "abc"[: stream.between(2, 3)]]
         self._calls: list[Call] = []
-        self._fence, self._highest_token = FenceState(), 0
+        self._fence = FenceState()
+        self._highest_token = 0
         self._haste = stream.choose((0.6, 0.8, 0.9))
 
     def step(self) -> None:
@@ -185,7 +200,8 @@ class Electors:
         return options
 
     def _check_timing(self, settings: dict[str, Any], options: Options) -> None:
-        ratio, delay = self._stream.choose((Fraction(1), Fraction(3, 2))), self._stream.below(3)
+        ratio = self._stream.choose((Fraction(1), Fraction(3, 2)))
+        delay = self._stream.below(3)
         worked = delay + options.retry_period + options.renew_deadline * (1 + _releases_first(options))
         wrong: tuple[dict[str, Any], ...] = (
             {"lease_duration": options.renew_deadline},

@@ -23,17 +23,20 @@ class Lease:
     def __init__(self, monitor: Monitor) -> None:
         self.records: dict[int, LeaderElectionRecord] = {}
         self.current: int | None = None
-        self._monitor, self._state = monitor, NO_LEASE
+        self._monitor = monitor
+        self._state = NO_LEASE
 
     def delete(self) -> None:
         """Delete the Lease, as a user may."""
         self._monitor.step("a user", "deletes the Lease")
         if step := lease_step(self._state, LeaseEvent.DELETE):
-            self._state, self.current = step[0], None
+            self._state = step[0]
+            self.current = None
 
     def serve(self, request: Request) -> Answer:
         """Serve a request, and check the response."""
-        monitor, step = self._monitor, lease_step(self._state, request)
+        monitor = self._monitor
+        step = lease_step(self._state, request)
         monitor.step("the API server", f"serves the {request.verb.value} of {request.identity}")
         assert step is not None
         self._state, [response] = step
@@ -60,7 +63,10 @@ class Knowledge:
         self.now = 0
         self.renewed: int | None = None
         """The time at which it learned that its last acquisition or renewal had succeeded."""
-        self._monitor, self._lease, self._identity, self._options = monitor, lease, identity, options
+        self._monitor = monitor
+        self._lease = lease
+        self._identity = identity
+        self._options = options
         self._first_seen: dict[int, int] = {}
 
     def learn(self, request: Request, response: Answer) -> bool:
@@ -79,7 +85,9 @@ class Knowledge:
 
     def check_write(self, request: Request) -> None:
         """Check a request that the candidate sends."""
-        monitor, new, old = self._monitor, request.record, self.overwritten(request)
+        monitor = self._monitor
+        new = request.record
+        old = self.overwritten(request)
         if new is None:
             return
         if request.verb is Verb.UPDATE:

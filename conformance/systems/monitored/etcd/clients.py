@@ -54,7 +54,8 @@ class Clients:
     """All clients, and the clock that they share with the servers."""
 
     def __init__(self, monitor: Monitor, options: Options) -> None:
-        self.history, self.now_ms = History(monitor, options), 0
+        self.history = History(monitor, options)
+        self.now_ms = 0
         self._monitor = monitor
         self._sent: dict[int, Sent] = {}
         self._asking: Request | None = None
@@ -93,7 +94,8 @@ class Clients:
 
     def served(self, server: EtcdServer, id_: int) -> None:
         """Check that the server which responds to a read is up to date."""
-        request, committed = self.history.sent[id_], self._sent[id_].committed
+        request = self.history.sent[id_]
+        committed = self._sent[id_].committed
         if is_read(request) and request != EVERYTHING._replace(serializable=True):
             reason = f"{request} is served at index {server.applied_index}, but was sent after entry {committed} was committed"
             self._monitor.require(rules.READS, server.applied_index >= committed, reason)
@@ -118,7 +120,9 @@ class Clients:
 
     def check_leases(self, server: EtcdServer) -> None:
         """Check the expiry times that a server keeps."""
-        monitor, entries, leadership = self._monitor, self.history.entries, server.leadership
+        monitor = self._monitor
+        entries = self.history.entries
+        leadership = server.leadership
         leases = [lease for lease in server.kv.lessor.leases() if lease.expiry_ms is not None]
         if leases or server.kv.lessor.is_primary:
             may_keep = leadership.leads and entries[server.applied_index].term == leadership.term
@@ -160,7 +164,8 @@ class Clients:
         self._monitor.require(rules.READS, is_real, f"the response to request {id_} shows a state that has never existed")
 
     def _lease_read(self, id_: int, lease: int, response: Any) -> None:
-        sent, renews = self._sent[id_], isinstance(response, LeaseKeepAliveResponse)
+        sent = self._sent[id_]
+        renews = isinstance(response, LeaseKeepAliveResponse)
         ttl = response.ttl if renews else response.granted_ttl
         ttls = {
             next((each.ttl for each in state.content.leases if each.id == lease), 0)

@@ -72,7 +72,9 @@ class Cluster:
     """An execution of one to five members."""
 
     def __init__(self, monitor: Monitor, stream: Stream) -> None:
-        self._monitor, self._stream, self._starts = monitor, stream, count(1)
+        self._monitor = monitor
+        self._stream = stream
+        self._starts = count(1)
         self._options = MemberOptions(
             server_options(stream),
             TICK_MS,
@@ -119,7 +121,8 @@ class Cluster:
         return process
 
     def _work(self, process: Process) -> None:
-        member, now_ms = process.member, self._clients.now_ms
+        member = process.member
+        now_ms = self._clients.now_ms
         for _ in range(self._stream.between(1, 8)):
             is_slow = member.id == self._slow or isinstance(member.next_to_apply, Snapshot)
             applies = member.next_to_apply is not None and self._stream.chance(0.05 if is_slow else 0.5)
@@ -144,7 +147,8 @@ class Cluster:
 
     def _ask(self) -> None:
         if ready := [process for process in self._processes.values() if process.is_ready]:
-            process, request = self._stream.choose(ready), self._requests.next()
+            process = self._stream.choose(ready)
+            request = self._requests.next()
             self._monitor.step(process.name, f"gets {request}")
             self._clients.ask(process.member.server, request)
             self._stirred(process)
@@ -165,11 +169,13 @@ class Cluster:
             self._stirred(process)
 
     def _disturb(self) -> None:
-        process, kind = self._stream.choose([*self._processes.values()]), self._stream.below(4)
+        process = self._stream.choose([*self._processes.values()])
+        kind = self._stream.below(4)
         if kind == 0:
             self._monitor.step(process.name, "crashes and restarts")
             if process.member.disk().wal.hard_state.term:  # without a log, a founding member would not know the others
-                process.member, process.is_ready = self._started(process.member.id, process.member.disk()), False
+                process.member = self._started(process.member.id, process.member.disk())
+                process.is_ready = False
                 process.applied = process.committed = 0
                 self._stirred(process)
         elif kind == 1:
@@ -259,9 +265,12 @@ class Cluster:
         self._monitor.expect(rules.PRIMARY, "the terms that it leads", led, [raft.term] * (raft.lead == member.id))
 
     def _check_restart(self, process: Process) -> None:
-        restarted, disk, monitor = process.restarted, process.disk, self._monitor
+        restarted = process.restarted
+        disk = process.disk
+        monitor = self._monitor
         self._history.check(restarted.server, "the disk")
-        applied, log = restarted.server.applied_index, restarted.node.raft.log
+        applied = restarted.server.applied_index
+        log = restarted.node.raft.log
         monitor.witness(rules.A_WAITING_SNAPSHOT, dict(disk.backend.meta).get(CONSISTENT_INDEX, 0) < disk.wal.snapshot.index)
         monitor.expect(
             rules.VOTERS, "Raft after a crash", restarted.node.raft.tracker.conf_state(), self._history.states[applied].conf_state
@@ -275,7 +284,9 @@ class Cluster:
         """Note what a message promises. A pre-vote names a term that nobody has yet."""
         kind = message.type
         if kind not in (MessageType.MsgPreVote, MessageType.MsgPreVoteResp) and message.term > process.term:
-            process.term, process.vote, process.acknowledged = message.term, 0, 0
+            process.term = message.term
+            process.vote = 0
+            process.acknowledged = 0
         if kind is MessageType.MsgProp:
             for entry in message.entries:
                 if entry.type is EntryType.EntryNormal:
@@ -294,7 +305,8 @@ class Cluster:
             self._monitor.expect(rules.SNAPSHOTS, "index, term and members of the snapshot", (index, term, conf_state), expected)
 
     def _check_durable(self, process: Process) -> None:
-        raft, require = process.restarted.node.raft, partial(self._monitor.require, rules.DURABLE)
+        raft = process.restarted.node.raft
+        require = partial(self._monitor.require, rules.DURABLE)
         require(raft.term >= process.term, f"a crash would lose term {process.term}")
         last = process.applied
         if raft.term == process.term:

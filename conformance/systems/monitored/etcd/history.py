@@ -68,7 +68,8 @@ class State(NamedTuple):
 
 def content_of(kv: Server) -> Content:
     """Read a whole store."""
-    store, first = kv.store, max(1, kv.store.compact_revision)
+    store = kv.store
+    first = max(1, kv.store.compact_revision)
     pairs, oldest = (tuple(store.range(b"\0", b"", revision).kvs) for revision in (0, first))
     leases = sorted(Lease(each.id, each.ttl, each.remaining_ttl, frozenset(each.keys)) for each in kv.lessor.leases())
     return Content(store.revision, store.compact_revision, pairs, oldest, tuple(store.records_since(first)), tuple(leases))
@@ -90,7 +91,8 @@ class History:
     """
 
     def __init__(self, monitor: Monitor, options: Options) -> None:
-        self._monitor, self._kv = monitor, Server.start(options)
+        self._monitor = monitor
+        self._kv = Server.start(options)
         self.entries, self.states = [Entry(0, 0)], [State(content_of(self._kv))]
         self.sent: dict[int, Request] = {}
         self.results: dict[int, object] = {}
@@ -103,16 +105,20 @@ class History:
     def append(self, entry: Entry) -> tuple[int, Any]:
         """Add the next committed entry. Returns its request with the id, or 0 and None."""
         state = self.states[-1]
-        id_, request = 0, None
+        id_ = 0
+        request = None
         if entry.type is not EntryType.EntryNormal:
             change: Any = decode_conf_change(entry.type, entry.data)
             context = decode(change.context)
-            id_, request = change.id, self.sent.get(change.id)
+            id_ = change.id
+            request = self.sent.get(change.id)
             if context.is_promote or isinstance(request, MemberPromoteRequest):
                 # A promotion is forwarded to each new leader, which gives it another id.
-                id_, request = 0, request or MemberPromoteRequest(change.node_id)
+                id_ = 0
+                request = request or MemberPromoteRequest(change.node_id)
             if request is None:  # the log begins with the founding members
-                state, result = state._replace(members=(*state.members, context.member)), None
+                state = state._replace(members=(*state.members, context.member))
+                result = None
             else:
                 state, result = self._changed(state, request, change.node_id)
         elif entry.data:
@@ -128,7 +134,8 @@ class History:
 
     def check(self, server: EtcdServer, who: str) -> None:
         """Compare a server with the state at its applied index."""
-        index, monitor = server.applied_index, self._monitor
+        index = server.applied_index
+        monitor = self._monitor
         monitor.require(rules.STATE, index <= self.last, f"{who} has applied entry {index}, which is not committed")
         monitor.expect(rules.STATE, f"the consistent index of {who}", server.kv.consistent_index, index)
         seen = State(content_of(server.kv), server.cluster.members, server.cluster.removed, server.alarms.alarms)
@@ -172,7 +179,8 @@ class History:
 
 
 def _rejection(state: State, request: Any, id_: int) -> type[StoreError] | None:
-    adds, (voters, learners, *_) = isinstance(request, MemberAddRequest), state.conf_state
+    adds = isinstance(request, MemberAddRequest)
+    (voters, learners, *_) = state.conf_state
     taken = {url for each in state.members if each.id != id_ for url in each.peer_urls}
     reasons = {
         errors.ErrIDRemoved: id_ in state.removed,
@@ -190,7 +198,8 @@ def _replaced(state: State, id_: int, **fields: Any) -> State:
 
 
 def _alarmed(state: State, request: AlarmRequest) -> tuple[State, object]:
-    alarms, named = set(state.alarms), {AlarmMember(request.member_id, request.alarm)}
+    alarms = set(state.alarms)
+    named = {AlarmMember(request.member_id, request.alarm)}
     if request.action == AlarmAction.GET:
         return state, tuple(each for each in state.alarms if request.alarm == AlarmType.NONE or request.alarm == each.alarm)
     left, concerned = (alarms | named, named) if request.action == AlarmAction.ACTIVATE else (alarms - named, alarms & named)

@@ -20,7 +20,8 @@ NEW_CLUSTER = {"one": ("https://new-1",), "two": ("https://new-2",)}
 
 def check_hash(monitor: Monitor, stream: Stream, server: EtcdServer) -> None:
     """Compare the server's hash with those of copies: one that has finished its compactions, and one with a corrupt record."""
-    store, written = server.kv.store, server.kv.backend.written()
+    store = server.kv.store
+    written = server.kv.backend.written()
     revision = stream.between(max(1, store.compact_revision), store.revision)
 
     def hashed(content: Committed) -> int:
@@ -46,7 +47,8 @@ def check_hash(monitor: Monitor, stream: Stream, server: EtcdServer) -> None:
 
 def check_backup(monitor: Monitor, stream: Stream, server: EtcdServer, state: State) -> None:
     """Save a backup of a server that has this state, and start a new cluster from it."""
-    saved, bump = backup.save(server.kv.backend), stream.choose((0, 3, 1000))
+    saved = backup.save(server.kv.backend)
+    bump = stream.choose((0, 3, 1000))
     expect = partial(monitor.expect, rules.BACKUPS)
     damaged = saved._replace(content=saved.content._replace(meta=()))
     for what, snapshot, its_bump in (
@@ -66,7 +68,8 @@ def check_backup(monitor: Monitor, stream: Stream, server: EtcdServer, state: St
     expect("the restored members", {each.id: each.name for each in member.server.cluster.members}, ids)
     expect("the removed members", member.server.cluster.removed, ())
     expect("the applied index of the new log", member.server.applied_index, member.log.last_index())
-    seen, expected = content_of(member.server.kv), state.content
+    seen = content_of(member.server.kv)
+    expected = state.content
     if bump:
         # etcd counts from the last record, which is older than the revision if a compaction has removed deletions.
         revision = max((at[0] for at, _ in saved.content.key), default=0) + bump

@@ -29,7 +29,9 @@ class Requests:
     """Each execution has one of MIXES, so that it gets deep into one topic."""
 
     def __init__(self, stream: Stream, history: History) -> None:
-        self._stream, self._history, self._numbers = stream, history, count(1)
+        self._stream = stream
+        self._history = history
+        self._numbers = count(1)
         self._urls = URLS[-1:]
         kinds = self._write, self._read, self._lease, self._change, self._maintain
         weights = stream.choose(MIXES)
@@ -49,10 +51,12 @@ class Requests:
         return store.PutRequest(self._stream.choose(KEYS), b"%d" % next(self._numbers), lease, prev_kv=self._stream.chance(0.3))
 
     def _write(self, state: State) -> Request:
-        stream, content = self._stream, state.content
+        stream = self._stream
+        content = state.content
         if stream.chance(len(content.events) / 30):
             return store.CompactionRequest(content.revision - stream.below(3), physical=stream.chance(0.5))
-        key, put = stream.choose(KEYS), self._put(state)
+        key = stream.choose(KEYS)
+        put = self._put(state)
         delete = store.DeleteRangeRequest(key, stream.choose((b"", b"d")))
         exists = store.Compare(store.CompareResult.GREATER, key=key)
         both = store.TxnRequest((), (put._replace(key=b"a"), self._put(state)._replace(key=b"b")))
@@ -65,7 +69,8 @@ class Requests:
         return self._one_of(EVERYTHING, EVERYTHING, local, *mixed, cluster.MemberListRequest(linearizable=True))
 
     def _lease(self, state: State) -> Request:
-        stream, leases = self._stream, state.content.leases
+        stream = self._stream
+        leases = state.content.leases
         if not stream.chance(len(leases) / 2.2):
             return store.LeaseGrantRequest(stream.choose((1, 2, 4, 7)), next(self._numbers))
         id_ = stream.choose(leases).id
@@ -74,7 +79,8 @@ class Requests:
         )
 
     def _change(self, state: State) -> Request:
-        stream, ids = self._stream, [each.id for each in state.members]
+        stream = self._stream
+        ids = [each.id for each in state.members]
         if stream.chance(0.7):  # otherwise an added member may get the id of the one before
             self._urls = tuple(stream.shuffled(URLS)[: stream.between(1, 2)])
         if not stream.chance(len(ids) / MEMBERS_MAX):

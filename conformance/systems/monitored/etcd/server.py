@@ -60,7 +60,8 @@ SITUATIONS = (
     rules.A_REFUSED_WRITE,
     rules.A_LATE_READ_INDEX,
 )
-SERVER, CONSENSUS = "the server", "consensus"
+SERVER = "the server"
+CONSENSUS = "consensus"
 OTHER = 98
 """The leader while the server follows."""
 
@@ -69,16 +70,20 @@ class Server:
     """An execution. It is also the server's consensus (impl/etcd/consensus.py)."""
 
     def __init__(self, monitor: Monitor, stream: Stream) -> None:
-        self._monitor, self._stream, self._numbers = monitor, stream, count(1)
+        self._monitor = monitor
+        self._stream = stream
+        self._numbers = count(1)
         self._options = server_options(stream)
         self._clients = Clients(monitor, self._options.store)
         self._history = self._clients.history
         self._requests = Requests(stream, self._history)
-        self._term, self._leader = 1, OTHER
+        self._term = 1
+        self._leader = OTHER
         self._proposed: list[tuple[EntryType, bytes]] = []
         self._confirmed: list[ReadState] = []
         self._first_terms: dict[bytes, int] = {}
-        self._is_transferring, self._conf_state = False, ConfState()
+        self._is_transferring = False
+        self._conf_state = ConfState()
         self._down: set[int] = set()
         self._match: dict[int, int] = {}
         events = (
@@ -174,19 +179,23 @@ class Server:
         self._clients.commit(Entry(self._term, self._history.last + 1, kind, data))
 
     def _elect(self, *, may_lead: bool = True) -> None:
-        server, stream = self._server, self._stream
+        server = self._server
+        stream = self._stream
         leads = may_lead and server.id in self._history.states[-1].conf_state.voters and stream.chance(0.7)
         self._monitor.step(CONSENSUS, f"elects {SERVER if leads else 'another member'} in term {self._term + 1}")
         self._term, self._leader = self._term + 1, server.id if leads else OTHER
         self._is_transferring = False
-        inherited, self._proposed = self._proposed[: stream.below(3)], []
+        inherited = self._proposed[: stream.below(3)]
+        self._proposed = []
         for kind, data in inherited:
             self._clients.commit(Entry(self._term - 1, self._history.last + 1, kind, data))
         self._append(EntryType.EntryNormal, b"")
         server.lead(self._leader, self._term, self._clients.now_ms, leads=leads)
 
     def _ask(self) -> None:
-        server, request, before = self._server, self._requests.next(), len(self._proposed)
+        server = self._server
+        request = self._requests.next()
+        before = len(self._proposed)
         self._monitor.step(SERVER, f"gets {request}")
         id_ = self._clients.ask(server, request)
         responses = server.waits.take_answers()
@@ -255,7 +264,8 @@ class Server:
         self._history.check(self._server, SERVER)
 
     def _peers_change(self) -> None:
-        stream, members = self._stream, self._history.states[-1].members
+        stream = self._stream
+        members = self._history.states[-1].members
         self._down = {each.id for each in members if stream.chance(0.2)} - {self._server.id}
         self._match = {each.id: stream.choose((0, 85, 100, 100)) for each in members}
         self._monitor.step("the peers", f"{sorted(self._down)} are down")
@@ -283,7 +293,8 @@ class Server:
 
     def _install(self) -> None:
         """Replace the backend by that of a member that has applied all entries."""
-        server, history = self._server, self._history
+        server = self._server
+        history = self._history
         if server.applied_index == history.last or server.id in history.states[-1].removed:
             return
         self._elect(may_lead=False)
@@ -320,7 +331,8 @@ class Server:
             self._history.check(EtcdServer(server.id, self._options, Backend(committed=disk), self), "the disk")
 
     def _responded(self, id_: int, response: Any) -> None:
-        server, request = self._server, self._history.sent[id_]
+        server = self._server
+        request = self._history.sent[id_]
         if isinstance(response, LeaseKeepAliveResponse | LeaseTimeToLiveResponse):
             self._clients.served(server, id_)
         if isinstance(response, CompactionResponse) and getattr(request, "physical", False):
@@ -339,7 +351,8 @@ class Server:
 
     def _check_exceeded(self, id_: int) -> None:
         """Check the end of a write that was applied beyond the quota."""
-        responses, alarm = self._server.waits.take_answers(), AlarmMember(self._server.id, AlarmType.NOSPACE)
+        responses = self._server.waits.take_answers()
+        alarm = AlarmMember(self._server.id, AlarmType.NOSPACE)
         has_succeeded = any(each.id == id_ and not isinstance(each.answer, StoreError) for each in responses)
         self._monitor.require(rules.QUOTA, not has_succeeded, "it succeeds although it exceeds the quota")
         pending = [data for kind, data in self._proposed if kind is EntryType.EntryNormal]

@@ -20,7 +20,9 @@ class Store:
     """An execution. `_lease_of` has all keys; `_ends_ms` the earliest and the latest time at which each lease may expire."""
 
     def __init__(self, monitor: Monitor, stream: Stream) -> None:
-        self._monitor, self._stream, self._now_ms = monitor, stream, 0
+        self._monitor = monitor
+        self._stream = stream
+        self._now_ms = 0
         self._server = Server.alone(OPTIONS)
         self._lease_of: dict[bytes, int] = {}
         self._ends_ms: dict[int, tuple[int, int]] = {}

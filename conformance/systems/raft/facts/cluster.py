@@ -18,7 +18,8 @@ from kubeproof.conformance.systems.raft.trace.properties import (
 )
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Evidence, Violation
 
-RECEIVED_VOTES, RECEIVED_ACKNOWLEDGEMENTS = (Receive, "MsgVoteResp"), (Receive, "MsgAppResp")
+RECEIVED_VOTES = (Receive, "MsgVoteResp")
+RECEIVED_ACKNOWLEDGEMENTS = (Receive, "MsgAppResp")
 _NEVER_SHOWN = {NO_PANIC.id: "no sign that a panic would be printed", READS_ARE_LINEARIZABLE.id: "no reads in this format"}
 
 

@@ -27,7 +27,8 @@ _FORGET_EVERY = 4096
 
 def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
     """The entries follow the log, or replace its end."""
-    old, entries = node.log, fact.entries or ()
+    old = node.log
+    entries = fact.entries or ()
     if fact.index == old.last + 1:
         node.log = log = extended(cluster, node, old, entries, node.term)
     else:
@@ -51,7 +52,8 @@ def _replace(cluster: FactCluster, node: FactServer, index: int, entries: Sequen
     if index <= node.base:  # what a snapshot covers is not read again
         if entries and index + len(entries) <= node.base + 1:
             return old
-        entries, index = entries[node.base + 1 - index :], node.base + 1
+        entries = entries[node.base + 1 - index :]
+        index = node.base + 1
     log = extended(cluster, node, old.at(index - 1), entries, node.term)
     if (shared := common_prefix(old, log)) < node.commit:
         reason = f"it truncates entry {shared + 1}, which is committed"
@@ -87,7 +89,8 @@ def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log) -> N
 
 def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence[Entry], term: int | None) -> Log:
     """A log with more entries, none of them newer than `term`. Entries of the same index and term end the same log."""
-    segment, last = log.segment, log.last
+    segment = log.segment
+    last = log.last
     for entry in entries:
         if entry.term == segment.term and entry.config is None is entry.changes and segment.fits(last + 1, entry.data):
             last += 1
@@ -105,7 +108,8 @@ def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence
 
 
 def _begin_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log, own_term: int | None) -> None:
-    term, index = log.last_term() or 0, log.last
+    term = log.last_term() or 0
+    index = log.last
     if own_term is not None and term > max(own_term, 1):
         raise CannotBeJudged(
             f"entries: expected a term of at most {own_term}, that of node {node.id}, got {term}: "
@@ -171,7 +175,9 @@ def store(cluster: FactCluster, node: FactServer, log: Log) -> None:
 
 def note_held(node: FactServer, log: Log, term: int) -> None:
     """The node, which is in this term, counts as a holder of the entries from now on."""
-    segment, last, held = log.segment, log.last, node.held
+    segment = log.segment
+    last = log.last
+    held = node.held
     while (had := held.get(segment.term, 0)) < last:
         held[segment.term] = last
         if segment.term != term:

@@ -99,7 +99,9 @@ class Order:
 
     def follow(self) -> None:
         """Judge the facts of the only file as they stand there."""
-        cluster, table, facts = self.cluster, steps.STEPS, self._readers[0].facts
+        cluster = self.cluster
+        table = steps.STEPS
+        facts = self._readers[0].facts
         count = 0
         try:
             for line, fact in facts:
@@ -121,7 +123,8 @@ class Order:
 
     def _search(self, line: int, fact: lines.Fact, premature: Premature, rest: Iterator[tuple[int, lines.Fact]]) -> Failure:
         """A fact lacks its cause. If that comes later in a file that may be out of order, the file is what is wrong."""
-        cluster, error = self.cluster, premature.explain(())
+        cluster = self.cluster
+        error = premature.explain(())
         latest = inf if self.skew is None or fact.time is None else self._times.get(fact.node, inf) + self.skew
         ignored: set[lines.Id] = set()
         for later_line, later in () if self.is_exact else rest:
@@ -188,7 +191,8 @@ class Order:
         """Read the next fact of a file, if there is one."""
         if (found := next(file.facts, None)) is None:
             return False
-        number, fact = file.first + found[0], found[1]
+        number = file.first + found[0]
+        fact = found[1]
         file.node, file.next = str(fact.node), _Numbered(self._time(number, fact), number, fact)
         node = self.cluster.nodes.get(file.node)
         if node is None:

@@ -72,7 +72,8 @@ def _may_have_voted(cluster: FactCluster, node: FactServer, term: int) -> bool:
 
 def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
     """A leader moves the commit index of the cluster. Returns whether it has done so in its own term; raises Premature."""
-    term, segment = node.term, node.log.segment
+    term = node.term
+    segment = node.log.segment
     if segment.term != term or index < segment.start:
         # It may print late what it has learnt from an earlier leader.
         if _is_chosen(cluster, node.log.at(index), in_time=True):
@@ -153,7 +154,8 @@ def _has_quorum(cluster: FactCluster, entry: Log, *, in_time: bool) -> bool:
 
 def _holders(cluster: FactCluster, log: Log, *, in_time: bool) -> set[str]:
     """The nodes that have stored the last entry of a log. Its leader, too, counts only once its write is durable (etcd#14370)."""
-    term, index = log.segment.term, log.last
+    term = log.segment.term
+    index = log.last
     return {
         each.id
         for each in cluster.nodes.values()

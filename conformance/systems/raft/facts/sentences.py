@@ -13,7 +13,8 @@ from kubeproof.conformance.systems.raft.trace.node import shown
 def fact_sentence(fact: lines.Fact, *, has_run: bool) -> str:
     """Who does what. `has_run` says whether the node has started before."""
     if isinstance(fact, lines.Start):
-        last, vote = fact.base + len(fact.entries or ()), with_vote(lines.voted_for(fact.vote))
+        last = fact.base + len(fact.entries or ())
+        vote = with_vote(lines.voted_for(fact.vote))
         log = f"its last log index is {last}" if last else "its log is empty"
         return f"node {fact.node} {'restarts' if has_run else 'starts'} in term {fact.term} {vote}, and {log}"
     return f"node {fact.node} {_deed(fact)}"

@@ -84,14 +84,16 @@ def _stored_log(cluster: FactCluster, node: FactServer, fact: lines.Start, *, is
 
 
 def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, known: int) -> None:
-    line, vote = cluster.line, _stored_vote(node, fact)
+    line = cluster.line
+    vote = _stored_vote(node, fact)
     if fact.vote == lines.UNNAMED and not vote:
         node.unnamed_votes.add(fact.term)
     cluster.nodes[node.id] = cluster.running[fact.node] = node
     cluster.highest_term = max(cluster.highest_term, fact.term)
     node.begin(log, 0)
     node.term, node.vote, node.base = fact.term, vote, fact.base
-    node.passed, node.stored_write = range(0), -1
+    node.passed = range(0)
+    node.stored_write = -1
     node.unstored.clear()
     node.unstored_logs.clear()
     node.term_line = node.vote_line = node.log_line = node.applied_line = line
@@ -100,7 +102,8 @@ def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, 
     logs.update_members(cluster, node)
     if known:
         cluster.commit(node, known, cluster.highest_term)
-    node.commit, node.commit_line = fact.commit, line
+    node.commit = fact.commit
+    node.commit_line = line
     node.durable.restart(fact.term, vote, [log], line)
     logs.store(cluster, node, log)
     if vote:
@@ -219,7 +222,8 @@ def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
         return
     if index > node.log.last:
         raise damage.gap(node, index)
-    term, committed = cluster.highest_term, cluster.committed
+    term = cluster.highest_term
+    committed = cluster.committed
     if index <= committed.last and node.log.segment is committed.segment and not node.matched:  # most commits are such
         node.commit, node.commit_line = index, cluster.line
         return
@@ -236,7 +240,8 @@ def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
 
 
 def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
-    index, log = fact.index, node.log
+    index = fact.index
+    log = node.log
     if index > node.commit:
         if index > log.last and cluster.defers_writes and fact.term is not None:
             _apply_unwritten(cluster, node, fact, logs.committed_log(cluster, node, index, fact.term))

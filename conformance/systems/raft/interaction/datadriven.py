@@ -123,7 +123,8 @@ def _parse_values(line: str, at: int) -> tuple[tuple[str, ...], int]:
 def _parse_list(line: str, at: int) -> tuple[tuple[str, ...], int]:
     """The values up to the parenthesis that closes the one before `at`. Commas in nested parentheses do not separate values."""
     values = []
-    depth, begin = 1, at
+    depth = 1
+    begin = at
     for mark in _MARKS.finditer(line, at):
         if mark[0] == "(":
             depth += 1

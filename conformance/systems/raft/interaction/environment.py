@@ -249,7 +249,8 @@ class Environment:
 
     def print_log(self, node: Node) -> None:
         """Print the entries in the node's storage."""
-        first, last = node.storage.first_index(), node.storage.last_index()
+        first = node.storage.first_index()
+        last = node.storage.last_index()
         if last < first:
             self.output.write(f"log is empty: first index={first}, last index={last}")
         else:

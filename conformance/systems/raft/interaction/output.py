@@ -43,11 +43,13 @@ class Output:
     @contextmanager
     def indented(self) -> Iterator[None]:
         """Indent every line printed inside by two spaces, and end the last one."""
-        outer, self._parts = self._parts, []
+        outer = self._parts
+        self._parts = []
         try:
             yield
         finally:
-            inner, self._parts = "".join(self._parts), outer
+            inner = "".join(self._parts)
+            self._parts = outer
             lines = inner.removesuffix("\n").split("\n") if inner else []
             self._parts += [f"  {line}\n" for line in lines]
 

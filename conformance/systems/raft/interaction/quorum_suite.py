@@ -17,7 +17,9 @@ COMMANDS = frozenset({"committed", "vote"})
 MAX_VOTERS = 1000
 """The maximum number of voters. The chart of n voters has n lines and n columns."""
 
-_NO_INFORMATION, _NO, _YES = 0, 1, 2
+_NO_INFORMATION = 0
+_NO = 1
+_YES = 2
 _VOTES = {"_": _NO_INFORMATION, "n": _NO, "y": _YES}
 
 

@@ -28,7 +28,8 @@ from kubeproof.conformance.systems.raft.interaction.datadriven import (
 from kubeproof.conformance.systems.raft.interaction.quorum_suite import QuorumSuite
 
 KIND = "interaction"
-EXPECTED_OUTPUT, NO_PANIC = "ExpectedOutput", "NoPanic"
+EXPECTED_OUTPUT = "ExpectedOutput"
+NO_PANIC = "NoPanic"
 
 MAX_FILE_BYTES = 4 * 2**20
 MAX_DIFF_LINES = 5000
@@ -66,7 +67,10 @@ def run_file(path: str, limits: Limits, rewrite: bool = False) -> Result:
     """
     begun = time.perf_counter()
     progress = _Progress()
-    verdict, violated, message, diff = Verdict.HOLDS, None, "", None
+    verdict = Verdict.HOLDS
+    violated = None
+    message = ""
+    diff = None
     try:
         if rewrite:
             rewrite_file(path, limits)
@@ -193,7 +197,8 @@ def _line_at(data: bytes, at: int) -> int:
 
 
 def _difference(path: str, directive: Directive, actual: str) -> Violation:
-    expected_lines, actual_lines = split_lines(directive.expected), split_lines(actual)
+    expected_lines = split_lines(directive.expected)
+    actual_lines = split_lines(actual)
     same = sum(1 for _ in _equal_beginning(expected_lines, actual_lines))
     what = f"output line {same + 1}: expected {_quoted(expected_lines, same)}, got {_quoted(actual_lines, same)}"
     if max(len(expected_lines), len(actual_lines)) > MAX_DIFF_LINES:

@@ -12,7 +12,8 @@ from kubeproof.impl.raft.confchange import (
     ConfChangeV2,
 )
 
-ADD, REMOVE = ConfChangeType.ConfChangeAddNode, ConfChangeType.ConfChangeRemoveNode
+ADD = ConfChangeType.ConfChangeAddNode
+REMOVE = ConfChangeType.ConfChangeRemoveNode
 ADD_LEARNER = ConfChangeType.ConfChangeAddLearnerNode
 
 LEAVE = ConfChangeV2()
@@ -36,7 +37,8 @@ def targets(setup: Setup) -> set[int]:
 
 
 def _singles(setup: Setup) -> list[ConfChangeSingle]:
-    voters, learners = setup.conf_state.voters, setup.conf_state.learners
+    voters = setup.conf_state.voters
+    learners = setup.conf_state.learners
     wanted = (
         (setup.add, ADD, setup.spare_ids[:1]),
         (setup.add_learner, ADD_LEARNER, setup.spare_ids[:1]),
@@ -63,12 +65,11 @@ def _single(setup: Setup, change: ConfChangeSingle) -> ConfChange | ConfChangeV2
 
 def _replacements(setup: Setup, current: ConfState) -> list[ConfChangeV2]:
     """Replace the last voter by the first of the learners and spares."""
-    old, new = setup.conf_state.voters[-1], (*setup.conf_state.learners, *setup.spare_ids)[:1]
+    old = setup.conf_state.voters[-1]
+    new = (*setup.conf_state.learners, *setup.spare_ids)[:1]
     if not (setup.replace and new) or old not in current.voters or new[0] in current.voters:
         return []
-    implicit, explicit = (
-        ConfChangeTransition.ConfChangeTransitionJointImplicit,
-        ConfChangeTransition.ConfChangeTransitionJointExplicit,
-    )
+    implicit = ConfChangeTransition.ConfChangeTransitionJointImplicit
+    explicit = ConfChangeTransition.ConfChangeTransitionJointExplicit
     changes = ConfChangeSingle(REMOVE, old), ConfChangeSingle(ADD, new[0])
     return [ConfChangeV2(explicit if setup.explicit else implicit, changes)]

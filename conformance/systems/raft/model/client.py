@@ -11,7 +11,8 @@ from typing import NamedTuple
 from kubeproof.conformance.explore import system
 from kubeproof.impl.raft.types import Entry
 
-READ, READ_AGAIN = "read", "read_again"
+READ = "read"
+READ_AGAIN = "read_again"
 
 
 class Ask(NamedTuple):
@@ -100,7 +101,8 @@ def receive(state: system.Local, body: object) -> system.Step | None:
 
 
 def _after_applied(state: Client, applied: Applied) -> system.Local:
-    entry, known = applied.entry, state.applied
+    entry = applied.entry
+    known = state.applied
     if entry.index != applied.after + 1:
         return Contradicted("applied_in_order", f"{_describe_entry(entry)} is applied after entry {applied.after}")
     if entry.index > len(known):

@@ -59,7 +59,8 @@ def _outcomes(before: Running, after: Running, sends: Sequence[system.Message]) 
 
 
 def _membership(before: Running, after: Running) -> Iterator[str]:
-    old, new = before.config, after.config
+    old = before.config
+    new = after.config
     if new.is_joint and not old.is_joint:
         yield "enters_joint"
     elif old.is_joint and not new.is_joint:

@@ -24,11 +24,24 @@ from kubeproof.impl.raft.storage import StorageState
 from kubeproof.impl.raft.tracker import StateSnapshot
 from kubeproof.impl.raft.types import EMPTY_HARD_STATE, NO_ID, Entry, Message, MessageType, Snapshot
 
-RESTART, STOP, CUT_OFF, RECONNECT = "restart", "stop", "cut_off", "reconnect"
-CAMPAIGN, LEASE_ENDS, ELECTION_TIMEOUT, HEARTBEAT = "campaign", "lease_ends", "election_timeout", "heartbeat"
-PROPOSE, CHANGE, TRANSFER, FORGET_LEADER = "propose", "change_membership", "transfer_leader", "forget_leader"
-COMPACT, REPORT_SNAPSHOT = "compact", "report_snapshot"
-WRITTEN, WRITE, ANSWER, APPLY = "written", "write", "answer", "apply"
+RESTART = "restart"
+STOP = "stop"
+CUT_OFF = "cut_off"
+RECONNECT = "reconnect"
+CAMPAIGN = "campaign"
+LEASE_ENDS = "lease_ends"
+ELECTION_TIMEOUT = "election_timeout"
+HEARTBEAT = "heartbeat"
+PROPOSE = "propose"
+CHANGE = "change_membership"
+TRANSFER = "transfer_leader"
+FORGET_LEADER = "forget_leader"
+COMPACT = "compact"
+REPORT_SNAPSHOT = "report_snapshot"
+WRITTEN = "written"
+WRITE = "write"
+ANSWER = "answer"
+APPLY = "apply"
 
 TIMEOUTS, QUORUM_CHECKS = "timeouts", "quorum_checks"
 """Budgets without a limit. Recovery properties exclude events by their budgets."""
@@ -68,7 +81,8 @@ class Members:
         )
 
     def _events(self, component: int, state: system.Local) -> Iterator[system.Event]:
-        member, setup = component + 1, self.setup
+        member = component + 1
+        setup = self.setup
         if component == setup.members:
             yield from client.events(state, setup.ids)
         if not isinstance(state, Running):
@@ -234,7 +248,8 @@ def _end_lease(process: Process, _: object) -> None:
 def _leader_timeout(process: Process, _: object) -> None:
     """The tick at which a leader checks its quorum and aborts a transfer, without that tick's heartbeat."""
     raft = process.node.raft
-    raft.election_elapsed, raft.heartbeat_elapsed = ELECTION_TICK - 1, -1
+    raft.election_elapsed = ELECTION_TICK - 1
+    raft.heartbeat_elapsed = -1
     process.node.tick()
 
 

@@ -72,7 +72,8 @@ def _narrated(states: tuple[Local, ...], action: Action) -> Narrated:
 
 
 def _predicate(before: Local, taken: Taken) -> str:
-    cause, after = _cause(taken.cause), taken.step.state
+    cause = _cause(taken.cause)
+    after = taken.step.state
     if isinstance(after, Panicked):
         return f"{cause}, and panics: {after.reason}"
     if not isinstance(before, Running):

@@ -31,7 +31,8 @@ from kubeproof.impl.raft.types import (
     Snapshot,
 )
 
-ELECTION_TICK, HEARTBEAT_TICK = 10, 1
+ELECTION_TICK = 10
+HEARTBEAT_TICK = 1
 STATES_MAX = 1 << 13
 """The number of local states that a process remembers to return the same objects again, which the explorer recognizes faster."""
 
@@ -147,7 +148,8 @@ class Process:
 
     def written(self) -> None:
         """Complete the write of the pending Ready."""
-        ready, self.ready = self.ready, None
+        ready = self.ready
+        self.ready = None
         assert ready is not None
         self._store(ready.snapshot, ready.entries, ready.hard_state)
         self._send(ready.messages)
@@ -239,7 +241,8 @@ class Process:
         self._serve_reads()
 
     def _apply_entry(self, entry: Entry) -> None:
-        after, self.applied = self.applied, entry.index
+        after = self.applied
+        self.applied = entry.index
         if entry.type is not EntryType.EntryNormal:
             self.node.apply_conf_change(decode_conf_change(entry.type, entry.data))
         self.observe("apply", {"index": entry.index, "term": entry.term, "payload": entry.data.hex()})

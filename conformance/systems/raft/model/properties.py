@@ -49,7 +49,8 @@ def log_matching(one: Running, other: Running) -> bool:
     """
     if one.writes or other.writes:
         return True
-    mine, theirs = one.log, other.log
+    mine = one.log
+    theirs = other.log
     begin = theirs[0].index - mine[0].index
     side_by_side = zip(mine[max(0, begin) :], theirs[max(0, -begin) :], strict=False)
     return _agree(mine, theirs, max([own.index for own, its in side_by_side if own.term == its.term], default=0))

@@ -42,7 +42,9 @@ class Durable:
 
     def __init__(self, node: str, log: Log) -> None:
         self.node = node
-        self.term, self.vote, self.log = 0, "", log
+        self.term = 0
+        self.vote = ""
+        self.log = log
         self.term_shown: tuple[Evidence, ...] = ()
         self.vote_shown: tuple[Evidence, ...] = ()
         self.log_line = 0
@@ -52,14 +54,18 @@ class Durable:
     def keep_vote(self, term: int, vote: str, *shown: Evidence) -> None:
         """The term is stored, and the vote unless that is empty."""
         if term > self.term:
-            self.term, self.vote, self.term_shown = term, "", shown
+            self.term = term
+            self.vote = ""
+            self.term_shown = shown
         if vote and term == self.term and not self.vote:
-            self.vote, self.vote_shown = vote, shown
+            self.vote = vote
+            self.vote_shown = shown
 
     def keep_log(self, log: Log, line: int) -> None:
         """The entries are stored."""
         if log.last > self.log.last:
-            self.log, self.log_line = log, line
+            self.log = log
+            self.log_line = line
 
     def replace(self, log: Log) -> None:
         """A leader replaces entries, so that only those of `log` have to survive."""

@@ -27,7 +27,10 @@ JUDGED = FROM_LEADER | RESPONSES | {"MsgVote"}
 
 def send(cluster: PaperCluster, node: Server, message: Message) -> None:
     """A message of a judged type is sent, or queued to be sent."""
-    kind, vote, log, index = message.type, "", cluster.empty, 0
+    kind = message.type
+    vote = ""
+    log = cluster.empty
+    index = 0
     if message.from_ != node.id:
         raise Violation(MESSAGE_ORIGIN, node.id, f"it sends in the name of node {message.from_}")
     if kind == "MsgVote":
@@ -36,7 +39,8 @@ def send(cluster: PaperCluster, node: Server, message: Message) -> None:
         _grant_vote(cluster, node, message)
         vote = message.to
     elif kind == "MsgAppResp" and not message.reject:
-        log, index = _acknowledge(cluster, node, message), message.index
+        log = _acknowledge(cluster, node, message)
+        index = message.index
     key = kind, message.to, message.term, message.reject
     earlier = node.durable.promises.get(key)
     if earlier is None or index > earlier.index:
@@ -60,7 +64,8 @@ def _request_vote(cluster: PaperCluster, node: Server, message: Message) -> None
         node.log.segment.learn_term(message.index, message.log_term)
     elif all(told > (log.last_term() or 0, log.last) for log in node.logs()):
         reason = "it requests votes with a last entry that it does not have"
-        own, seen = f"{node.log.last_term()}/{node.log.last}", f"{message.log_term}/{message.index}"
+        own = f"{node.log.last_term()}/{node.log.last}"
+        seen = f"{message.log_term}/{message.index}"
         raise Violation(VOTE_UP_TO_DATE, node.id, reason, "message.log_term/index", own, seen)
 
 
@@ -81,7 +86,8 @@ def _grant_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
 
 def _acknowledge(cluster: PaperCluster, node: Server, message: Message) -> Log:
     """An acknowledgement says that the log up to its index is the leader's. Returns the entries that it promises."""
-    index, term = message.index, message.term
+    index = message.index
+    term = message.term
     reign = cluster.reigns.get(term)
 
     def is_leaders(log: Log) -> bool:
@@ -105,7 +111,8 @@ def _acknowledge(cluster: PaperCluster, node: Server, message: Message) -> Log:
 
 def was_sent(sender: Server, message: Message) -> bool:
     """Whether the node has sent a message of this type to this receiver in this term, which acknowledges as much."""
-    key, index = (message.type, message.to, message.term, message.reject), _acknowledged(message)
+    key = (message.type, message.to, message.term, message.reject)
+    index = _acknowledged(message)
     return any(
         each is not None and index <= each.index for each in (sender.durable.promises.get(key), sender.durable.past.get(key))
     )
@@ -147,9 +154,12 @@ def receive(cluster: PaperCluster, node: Server, sender: Server, message: Messag
 
 def _bind(cluster: PaperCluster, sender: Server, response: Message) -> None:
     """A response that arrives proves that what it promises was stored."""
-    durable, term, index = sender.durable, response.term, _acknowledged(response)
+    durable = sender.durable
+    term = response.term
+    index = _acknowledged(response)
     key = response.type, response.to, term, response.reject
-    promise, past = durable.promises.get(key), durable.past.get(key)
+    promise = durable.promises.get(key)
+    past = durable.past.get(key)
     if past is not None and index <= past.kept:
         return
     if promise is not None and index <= promise.index:

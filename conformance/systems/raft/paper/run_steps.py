@@ -192,10 +192,12 @@ def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Mess
             raise Violation(STATE_MACHINE_SAFETY, sender.id, reason, evidence=(cluster.last_committed(),))
         node.snapshots.append(index)
         node.heard_commit = max(node.heard_commit, index)
-        sent, behind = cluster.committed.at(index), logs
+        sent = cluster.committed.at(index)
+        behind = logs
     elif message.type == "MsgApp" and (source := _source(cluster, sender, message) or _lost_source(cluster, message)):
         previous = source.at(message.index)
-        sent, behind = source, [each for each in logs if each.has_prefix(previous)]
+        sent = source
+        behind = [each for each in logs if each.has_prefix(previous)]
     else:
         return
     changed_logs = [each for each in behind if not each.has_prefix(sent)]

@@ -83,7 +83,8 @@ class RunChecker:
 def _start(cluster: RunCluster, event: events.Start) -> None:
     if not event.actor:
         raise CannotBeJudged("actor: expected the id of a node, got none")
-    before, last = told(event.state, "commit", "start"), told(event.state, "last_index", "start")
+    before = told(event.state, "commit", "start")
+    last = told(event.state, "last_index", "start")
     node = cluster.nodes.get(event.actor)
     if node is None:
         node = cluster.nodes[event.actor] = RunServer(event.actor, _first_log(cluster, event.actor, before, last))
@@ -92,7 +93,8 @@ def _start(cluster: RunCluster, event: events.Start) -> None:
         cluster.checked.add(DURABLE_STATE.id)
         logs = _surviving(node, last)
     node.begin(logs[0], 0)
-    node.other_logs, node.starting = logs[1:], True
+    node.other_logs = logs[1:]
+    node.starting = True
     if event.args is not None and event.args.applied is not None:
         node.applied, node.applied_line = max(event.args.applied, before), cluster.line
     run_steps.recover_commit(cluster, node, min(before, last))
@@ -125,7 +127,8 @@ def _surviving(node: RunServer, last: int) -> list[Log]:
 
 def _load(cluster: RunCluster, node: RunServer, state: events.State | None) -> None:
     """The stored term, vote and commit index are loaded, which ends the start."""
-    term, commit = told(state, "term", "become_follower"), told(state, "commit", "become_follower")
+    term = told(state, "term", "become_follower")
+    commit = told(state, "commit", "become_follower")
     assert state is not None
     durable = node.durable
     if term > 1 and not node.has_loaded and node.log.last > node.commit:
@@ -271,7 +274,8 @@ def _ready(cluster: RunCluster, node: RunServer, event: events.Ready) -> None:
 
 
 def _send(cluster: RunCluster, node: RunServer, event: events.Send) -> None:
-    message, state = event.message, event.state
+    message = event.message
+    state = event.state
     if state is not None and message.type == "MsgVoteResp" and state.vote == "":  # it may show the state before the vote
         state = replace(state, vote=None)
     _observe(cluster, node, state)
@@ -341,7 +345,8 @@ def _read_request(cluster: RunCluster, node: RunServer, event: events.ReadReques
 
 
 def _read_served(cluster: RunCluster, node: RunServer, event: events.ReadServed) -> None:
-    read, index = event.args.id, event.args.index
+    read = event.args.id
+    index = event.args.index
     asked = safety.take_read(cluster, read)
     cluster.checked.add(READS_ARE_LINEARIZABLE.id)
     if index > cluster.committed.last:

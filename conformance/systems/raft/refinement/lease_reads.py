@@ -70,7 +70,8 @@ def _abstract(clocks: Clocks, alike: Alike[Known], taken: Transition) -> Abstrac
 
 
 def _known(clocks: Clocks, state: Position) -> Known:
-    known, heard = Known(), dict.fromkeys(IDS, 0)
+    known = Known()
+    heard = dict.fromkeys(IDS, 0)
     for tick, turns in enumerate(clocks.turns(state)):
         if tick == state.fault.tick and state.fault.restarts:
             heard[state.fault.restarts] = tick
@@ -86,8 +87,10 @@ def _known(clocks: Clocks, state: Position) -> Known:
 def _proposals(turns: Sequence[Turn]) -> Iterator[Proposal]:
     """Yield the actions of a tick. A heartbeat is named by its leader and term."""
     for turn in turns:
-        member, term = turn.member, turn.after.term
-        own, sender = {"n": member, "t": term}, turn.received.from_ if turn.received else member
+        member = turn.member
+        term = turn.after.term
+        own = {"n": member, "t": term}
+        sender = turn.received.from_ if turn.received else member
         if term > turn.before.term:
             yield "update_term", own
         if _sends(turn, MessageType.MsgVote) or _sends(turn, MessageType.MsgVoteResp):

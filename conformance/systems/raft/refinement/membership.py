@@ -202,7 +202,8 @@ class Member(NamedTuple):
 
 def member_of(state: Running) -> Member:
     """The view of a member's state."""
-    raft, (stored, *in_hand, now) = state.node.raft, images_of(state)
+    raft = state.node.raft
+    (stored, *in_hand, now) = images_of(state)
     handed = state.ready.committed_entries if state.ready is not None else ()
     applied = handed[-1].index if handed else state.applied
     requests = frozenset(image for image, work in zip(in_hand, state.writes, strict=False) if _asks_for_votes(work))
@@ -251,10 +252,8 @@ class Map:
 
     def abstract(self, step: Step) -> Abstract:
         """The step in terms of the specification."""
-        (before, before_known, before_knowledge), (after, after_known, after_knowledge) = (
-            self.seen(step.before),
-            self.seen(step.after),
-        )
+        (before, before_known, before_knowledge) = self.seen(step.before)
+        (after, after_known, after_knowledge) = self.seen(step.after)
         told = [] if step.message is None else [step.message]
         course = Course(before, after, step, self.tree)
         course.run()
@@ -283,7 +282,9 @@ def seen_in(known: Callable[[Member], Known], state: Running) -> Seen:
 
 def known_of(terms: Iterable[int], member: Member) -> Known:
     """The facts about a member."""
-    known, now, stored = Known(), member.now, member.stored
+    known = Known()
+    now = member.now
+    stored = member.stored
     _map_term(known, member.id, now, (spec.current, spec.left, spec.voted), terms)
     _map_term(known, member.id, stored, (spec.stored_current, spec.stored_left, spec.stored_voted), terms)
     for term in _from(now.term, terms):
@@ -488,7 +489,8 @@ class Course:
     # ---- elections
 
     def _enter_term(self) -> None:
-        after, message = self.after.now, self.step.message
+        after = self.after.now
+        message = self.step.message
         told = message is not None and message.term == after.term
         if after.term == self.now.term:
             return
@@ -505,13 +507,16 @@ class Course:
         return self.step.happens(CAMPAIGN) or (message is not None and message.type is MessageType.MsgTimeoutNow)
 
     def _grant_vote(self) -> None:
-        message, vote = self.step.message, self.after.now.vote
+        message = self.step.message
+        vote = self.after.now.vote
         if message is not None and message.type is MessageType.MsgVote and self.now.vote != vote == message.from_:
             self._do("grant_vote", t=message.term, c=vote, z=self.tree.asked_with(message), own=self.now.log)
             self.now = self.now._replace(vote=vote)
 
     def _be_elected(self) -> None:
-        member, message, elected = self.step.id, self.step.message, self.after.leads and not self.before.leads
+        member = self.step.id
+        message = self.step.message
+        elected = self.after.leads and not self.before.leads
         votes = set(self.before.votes) if self.before.now.term == self.now.term else set()
         if message is not None and message.type is MessageType.MsgVoteResp and not message.reject:
             votes.add(message.from_)
@@ -532,7 +537,8 @@ class Course:
     # ---- followers
 
     def _receive_append(self) -> None:
-        message, log = self.step.message, self.now.log
+        message = self.step.message
+        log = self.now.log
         if message is None or not message.term == self.step.after.term == self.now.term or message.index < self.now.commit:
             return
         append = append_in(message, log)
@@ -571,7 +577,8 @@ class Course:
         return at != (self.now, self.applied)
 
     def _propose(self, entry: Entry) -> None:
-        before, after = self.now.log, (*self.now.log, entry)
+        before = self.now.log
+        after = (*self.now.log, entry)
         own = {"t": self.now.term, "z": before, "e": after}
         if not is_change(entry):
             self._do("propose", **own)
@@ -596,7 +603,8 @@ class Course:
 
     def _who_has(self, index: int) -> frozenset[int]:
         """The members whose acknowledgements up to this index have reached the leader."""
-        message, known = self.step.message, [*self.before.matches, *self.after.matches, (self.step.id, self.own_match)]
+        message = self.step.message
+        known = [*self.before.matches, *self.after.matches, (self.step.id, self.own_match)]
         if (
             message is not None
             and message.type is MessageType.MsgAppResp
@@ -650,7 +658,8 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """The steps of members that run before and after the step. Panics violate a property; stopped members take no steps."""
     setup = getattr(model.system, "setup")  # noqa: B009 - a system need not have one
     first, prepared = beginning(setup)
-    led, steps = of_running(prepared), of_running(taken)
+    led = of_running(prepared)
+    steps = of_running(taken)
     states = [*first, *(state for step in map(step_of, [*led, *steps]) for state in (step.before, step.after))]
     images = {image for state in states for image in images_of(state)}
     tree = Tree.of(setup.conf_state, {image.log for image in images})
@@ -667,7 +676,8 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
 
 def world(setup: Setup, tree: Tree, last_term: int) -> World:
     """The universes, relations and functions shared by all these states and steps."""
-    logs, configs = tree.logs, list(dict.fromkeys(tree.configurations.values()))
+    logs = tree.logs
+    configs = list(dict.fromkeys(tree.configurations.values()))
     quorums = [frozenset(each) for size in range(1, setup.members + 1) for each in combinations(setup.ids, size)]
     voters = list(dict.fromkeys(half for config in configs for half in config))
     places = [each for each in tree.places.values() if isinstance(each, Place)]

@@ -79,7 +79,8 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
     """The steps of members that run before and after the step. Panics violate a property; stopped members take no steps."""
     setup = getattr(model.system, "setup")  # noqa: B009 - a system need not have one
     first, prepared = beginning(setup)
-    led, steps = of_running(prepared), of_running(taken)
+    led = of_running(prepared)
+    steps = of_running(taken)
     common = world(setup, first, map(step_of, [*led, *steps]))
     mapped = Map(common)
     return Reading(
@@ -99,7 +100,8 @@ def of_running(taken: Iterable[Transition]) -> list[Transition]:
 def step_of(taken: Transition) -> Step:
     """The step of a member that runs before and after it."""
     _, state, cause, step = taken
-    reached, sends = step.state, step.sends
+    reached = step.state
+    sends = step.sends
     assert isinstance(state, Running)
     assert isinstance(reached, Running)
     body = cause.body if isinstance(cause, system.Message) else cause
@@ -180,7 +182,8 @@ class Map:
         values: dict[Function, dict[tuple[Any, ...], Any]] = {}
         for each in messages:
             if each.type in WITH_CONTENTS:
-                sort, one = WITH_CONTENTS[each.type], self._element(each)
+                sort = WITH_CONTENTS[each.type]
+                one = self._element(each)
                 if one not in elements.setdefault(sort, []):
                     elements[sort].append(one)
                     for function, content in self._contents(one).items():
@@ -190,7 +193,10 @@ class Map:
 
 def known_of(terms: Iterable[int], indexes: Sequence[int], state: Running) -> Known:
     """The facts about a member."""
-    known, member, log, vote = Known(), state.id, state.log, state.node.raft.vote
+    known = Known()
+    member = state.id
+    log = state.log
+    vote = state.node.raft.vote
     known.close(spec.current, (member,), state.term)
     known.close(spec.left, (member,), *range(state.term))
     for term in terms:
@@ -299,7 +305,9 @@ def knowledge(state: Running) -> Iterator[Fact]:
 
 def facts(message: Message) -> Iterator[Fact]:
     """The facts in a message."""
-    kind, sender, term = message.type, message.from_, message.term
+    kind = message.type
+    sender = message.from_
+    term = message.term
     if term and (kind not in FUTURE or message.reject):
         yield spec.begun, (term,)
     if kind is MessageType.MsgVote:
@@ -319,7 +327,9 @@ def facts(message: Message) -> Iterator[Fact]:
 
 
 def _agreed(answer: Message) -> Iterator[Fact]:
-    kind, sender, term = answer.type, answer.from_, answer.term
+    kind = answer.type
+    sender = answer.from_
+    term = answer.term
     if kind is MessageType.MsgVoteResp:
         yield spec.vote_granted, (sender, term, answer.to)
     elif kind is MessageType.MsgPreVoteResp:
@@ -352,7 +362,9 @@ Proposal = tuple[str, dict[str, Any]]
 
 
 def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
-    before, after, message = step.before, step.after, step.message
+    before = step.before
+    after = step.after
+    message = step.message
     last = before.log[-1]
     own = {"t": before.term, "i": last.index, "u": last.term}
     if message is None:
@@ -370,7 +382,8 @@ def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Prop
 
 
 def _campaigns(step: Step, own: dict[str, Any], quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
-    term, entered = step.before.term, step.after.term
+    term = step.before.term
+    entered = step.after.term
     if step.after.role is StateType.StatePreCandidate or (step.before.pre_vote and entered != term):
         yield "pre_campaign", own | {"t2": term + 1}
         yield "grant_pre_vote", own | {"t2": term + 1, "c": step.id, "j": own["i"], "v": own["u"]}
@@ -391,7 +404,8 @@ def quorum_among(members: set[int], quorums: Sequence[frozenset[int]]) -> frozen
 
 
 def _grants(step: Step) -> Iterator[Proposal]:
-    request, (j, v) = step.message, (step.before.log[-1].index, step.before.log[-1].term)
+    request = step.message
+    (j, v) = (step.before.log[-1].index, step.before.log[-1].term)
     if request is None:
         return
     asked = {"c": request.from_, "i": request.index, "u": request.log_term, "t": step.after.term, "j": j, "v": v}
@@ -408,7 +422,8 @@ def _is_elected(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Propo
 
 
 def _takes_entries(step: Step) -> Iterator[Proposal]:
-    after, message = step.after, step.message
+    after = step.after
+    message = step.message
     if after.leads:
         yield from _proposes(step)
     elif message is not None and message.type is MessageType.MsgApp and _is_accepted(step, message):
@@ -418,7 +433,8 @@ def _takes_entries(step: Step) -> Iterator[Proposal]:
 
 
 def _proposes(step: Step) -> Iterator[Proposal]:
-    before, after = step.before, step.after
+    before = step.before
+    after = step.after
     for last, new in pairwise(after.log):
         if new.index > before.log[-1].index:
             yield "propose", {"t": after.term, "i": last.index, "u": last.term, "j": new.index, "v": payload(new)}
@@ -456,7 +472,9 @@ def _is_accepted(step: Step, message: Message) -> bool:
 
 
 def _commits(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
-    after, message, commit = step.after, step.message, step.after.commit
+    after = step.after
+    message = step.message
+    commit = step.after.commit
     if step.happens(COMPACT):
         yield "compact", {"i": after.log[0].index}
     elif step.happens(RESTART):

@@ -34,7 +34,8 @@ BEYOND = ("changes", "slow_writes", "slow_answers", "apply_while_writing")
 
 NO_CLOCKS = "read_by_lease is not possible: its guard lease_holds is not known to hold, as explored members have no clocks"
 
-HEARTBEAT, HEARTBEAT_ANSWER = MessageType.MsgHeartbeat, MessageType.MsgHeartbeatResp
+HEARTBEAT = MessageType.MsgHeartbeat
+HEARTBEAT_ANSWER = MessageType.MsgHeartbeatResp
 
 Proposal = tuple[str, dict[str, Any]]
 
@@ -272,7 +273,8 @@ def known_of(universes: Mapping[Sort, Sequence[Any]], state: object) -> Known:
 
 
 def _known_of_member(state: Running, universes: Mapping[Sort, Sequence[Any]]) -> Known:
-    known, member = Known(), state.id
+    known = Known()
+    member = state.id
     known.close(spec.committed, (member,), *range(state.commit + 1))
     if state.leads:
         for index in range(first_own(state), len(universes[Index])):
@@ -303,7 +305,8 @@ def proposals(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> It
 
 
 def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
-    before, after = step.before, step.after
+    before = step.before
+    after = step.after
     if after.term > before.term:
         yield "update_term", {}
     if after.leads and not step.leads_on:

@@ -31,7 +31,9 @@ def demonstrate(bug: Bug, *, on: bool, limits: Limits, file: LineSink | None = N
     subject = f"{bug.name} {'on' if on else 'off'}"
     details = {**recording.counts(), "schedule": bug.steps.__name__}
     if recording.violation is not None:
-        verdict, broken, message = Verdict.VIOLATED, recording.violation.property, recording.violation.message
+        verdict = Verdict.VIOLATED
+        broken = recording.violation.property
+        message = recording.violation.message
         return Result(subject, "simulation", verdict, broken, message, 0.0, details)
     if failure is not None:
         return Result(subject, "simulation", Verdict.VIOLATED, LIVENESS, failure, 0.0, details)

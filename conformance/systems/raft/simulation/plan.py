@@ -84,7 +84,8 @@ def plan_from(options: Mapping[str, Any]) -> Plan:
         plan = msgspec.convert(parts, Plan)
     except msgspec.ValidationError as error:
         raise InvalidInput("options", None, explained(str(error), Plan)) from error
-    faults, bugs = _known("faults", plan.faults, ENVIRONMENT_FAULTS), _known("bugs", plan.bugs, BUGS)
+    faults = _known("faults", plan.faults, ENVIRONMENT_FAULTS)
+    bugs = _known("bugs", plan.bugs, BUGS)
     return _checked(replace(plan, faults=faults, bugs=bugs))
 
 

@@ -48,7 +48,9 @@ class Recorder:
     def trace(self, action: str, node: object, subject: object) -> None:
         """Record an event of Raft's trace. `node` is the Raft object; `subject` depends on the action."""
         assert isinstance(node, Raft)
-        actor, time_ms, state = _name(node.id), self._world.now_ms, _state(node)
+        actor = _name(node.id)
+        time_ms = self._world.now_ms
+        state = _state(node)
         if action == "send" or action == "receive":
             assert isinstance(subject, types.Message)
             kind = events.Send if action == "send" else events.Receive
@@ -67,7 +69,8 @@ class Recorder:
 
     def observe(self, action: str, id_: int, arguments: Mapping[str, Any]) -> None:
         """Record an event of a member outside of Raft."""
-        actor, time_ms = _name(id_), self._world.now_ms
+        actor = _name(id_)
+        time_ms = self._world.now_ms
         if action == "apply":
             self._take(events.Apply(actor=actor, time_ms=time_ms, args=events.ApplyArgs(**arguments)))
         elif action in ("read_request", "read_served") and not self._reads:

@@ -35,7 +35,8 @@ class Recording:
 
     def stop_at(self, events: int | None, stop: Callable[[], None]) -> None:
         """Set the function to call after a violation or, if given, after this number of events."""
-        self._events_max, self._stop = events, stop
+        self._events_max = events
+        self._stop = stop
 
     def take(self, event: raft_events.Event) -> None:
         """Record the next event."""

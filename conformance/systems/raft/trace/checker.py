@@ -111,7 +111,8 @@ def _become_follower(cluster: Cluster, node: Node, event: events.BecomeFollower)
     catch_up(cluster, node, event)
     elections.become_follower(node, told(event.state, "term", "become_follower"))
     compare(cluster, node, event.state)
-    message, node.pending = node.pending, None
+    message = node.pending
+    node.pending = None
     if message is not None and message.term == node.term:
         replication.take_from_leader(cluster, node, message)
 

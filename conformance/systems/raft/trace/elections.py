@@ -61,7 +61,8 @@ def send_vote_request(cluster: Cluster, node: Node, message: Message) -> None:
         cluster.assumptions += 1
         node.log.segment.learn_term(node.log.last, message.log_term)
         last = message.log_term
-    own, seen = f"{last}/{node.log.last}", f"{message.log_term}/{message.index}"
+    own = f"{last}/{node.log.last}"
+    seen = f"{message.log_term}/{message.index}"
     if own != seen:
         reason = "it requests votes with another last entry than its own"
         field = "message.log_term/index"

@@ -180,7 +180,8 @@ class _RecordDecoder(LineDecoder[Record]):
 
 def _is_other_record(line: bytes) -> bool:
     """Whether all objects in the line are whole, and no events. There may be text behind them."""
-    text, at = line.decode(errors="replace"), 0
+    text = line.decode(errors="replace")
+    at = 0
     try:
         while at == 0 or (at := text.find('{"', at)) >= 0:
             record, at = _any_json.raw_decode(text, at)
@@ -199,7 +200,8 @@ class _NotOfThisFormat(Exception):
 
 
 def _converted(event: TracingEvent) -> events.Event:
-    actor, name = _known_id(event.nid, "event.nid"), event.name
+    actor = _known_id(event.nid, "event.nid")
+    name = event.name
     incoming, outgoing = event.conf
     state = events.State(
         term=event.state.term,

@@ -82,7 +82,8 @@ class Segment:
         """Whether the entry at `index` may have this payload; from now on it has."""
         if payload is None:
             return True
-        payloads, at = self._payloads, index - self._first_payload
+        payloads = self._payloads
+        at = index - self._first_payload
         if 0 <= at < len(payloads):
             return payloads[at] == payload
         if at == len(payloads) and index not in self._later_payloads:
@@ -173,7 +174,8 @@ class Log(NamedTuple):
 
     def append(self, term: int, payload: str | None = None) -> Log:
         """This log with one more entry."""
-        segment, index = self.segment, self.last + 1
+        segment = self.segment
+        index = self.last + 1
         if segment.term == term:
             if index > segment.last:
                 segment.last = index

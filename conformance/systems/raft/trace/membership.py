@@ -120,20 +120,23 @@ def _unexpected(node: Node, voters: Voters, changes: list[tuple[int, Change]]) -
     later = node.log.changes_after(node.applied_changes[0])
     where = f"the next one is entry {later[0][0]}, beyond commit index {node.commit}" if later else "its log has no further one"
     reason = f"it applies a membership change that no committed entry gives ({where})"
-    expected, seen = f"no change of {shown(node.voters)}", shown(voters)
+    expected = f"no change of {shown(node.voters)}"
+    seen = shown(voters)
     guard = APPLIES_COMMITTED if later and same(voters, changed(node.voters, later[0][1])) else None
     return Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, seen, guard=guard)
 
 
 def settle_outgoing(cluster: Cluster, node: Node, outgoing: Voters) -> None:
     """The event after a change shows whether the configuration is joint now; the same for every node that applies the change."""
-    options, node.outgoing_options = node.outgoing_options, ()
+    options = node.outgoing_options
+    node.outgoing_options = ()
     places = tuple(dict.fromkeys(place for place, option in options if same(outgoing, option)))
     if not places:
         expected = " or ".join(shown(node.voters, option) for option in dict.fromkeys(option for _, option in options))
         reason = "it is in a joint configuration that no committed change gives"
         raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, shown(node.voters, outgoing))
-    node.outgoing, node.applied_changes = outgoing, places
+    node.outgoing = outgoing
+    node.applied_changes = places
     if len(node.applied_changes) == 1 and node.applied_changes[0] > len(cluster.peers):
         _require_agreement(cluster, node)
 
@@ -226,7 +229,8 @@ def begin_bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> Non
 
 def bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     """The next peer of a bootstrap. All are in force at once, and their entries are applied once more later."""
-    voters, at = event.args.voters, len(node.voters)
+    voters = event.args.voters
+    at = len(node.voters)
     added = [voter for voter in voters if voter not in node.voters]
     expected = cluster.peers[at : at + 1] if at < len(cluster.peers) else added[:1]
     if added != expected or len(voters) != at + 1:
@@ -309,5 +313,6 @@ def require_one_at_a_time(cluster: Cluster, node: Node, guard: Guard) -> None:
     last = node.log.last_change()
     if last > max(node.applied_changes):
         reason = "it takes a membership change while another one is not applied"
-        expected, seen = f"entry {last} applied first", "a further change"
+        expected = f"entry {last} applied first"
+        seen = "a further change"
         raise Violation(ONE_CHANGE_AT_A_TIME, node.id, reason, "args.changes", expected, seen, guard=guard)

@@ -100,7 +100,8 @@ def _confirm(cluster: Cluster, answer: Message, ready: int) -> None:
 def _promise_broken(node: Node, restart: Restart, guard: Guard | None) -> Violation:
     reason = f"node {node.id} sent this response before a restart, which lost what the response acknowledges"
     evidence = (Evidence(restart.line, f"node {node.id} has restarted without it"),)
-    expected, seen = "no response before its write", "one that a crash undid"
+    expected = "no response before its write"
+    seen = "one that a crash undid"
     return Violation(DURABLE_STATE, node.id, reason, "message", expected, seen, evidence, guard)
 
 
@@ -110,7 +111,8 @@ def _never_sent(cluster: Cluster, node: Node, message: Message) -> Violation:
             f"message.from: node {node.id} receives a {message.type} from node {message.from_}, which has no event before; "
             "expected the events of all nodes, in order (kubeproof check --merge joins the files of several nodes)"
         )
-    reason, guard = f"it receives a {message.type} from node {message.from_} that was not sent before", _unsent(cluster, message)
+    reason = f"it receives a {message.type} from node {message.from_} that was not sent before"
+    guard = _unsent(cluster, message)
     if (last := cluster.last_sent.get((message.type, message.from_, message.to))) is None:
         expected = "nothing, none of this kind was sent"
         return Violation(MESSAGE_ORIGIN, node.id, reason, "message", expected, _fields(message), guard=guard)

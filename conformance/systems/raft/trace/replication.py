@@ -65,7 +65,8 @@ def append_announced(cluster: Ledger, node: Replica, last: int) -> None:
     Such an entry is not announced, nor is a change that changes no voter or learner. A change that was announced may be dropped
     for its size; all other entries must be there (etcd raft.go, appendEntry).
     """
-    entries, changes = len(node.announced), len(node.announced_changes)
+    entries = len(node.announced)
+    changes = len(node.announced_changes)
     first = node.log.last + 1
     grown = last - first + 1
     if not entries <= grown <= entries + changes + 1:
@@ -89,7 +90,8 @@ def append_announced(cluster: Ledger, node: Replica, last: int) -> None:
             node.log = node.log.append(node.term)
             node.log.segment.note_change(index, kept.pop(0) if kept else (), index + len(others))
             changes_left -= 1
-    node.announced, node.announced_changes = [], []
+    node.announced = []
+    node.announced_changes = []
     cluster.reigns[node.term].log = node.log
 
 
@@ -115,7 +117,8 @@ def send_append(cluster: Cluster, node: Node, message: Message) -> None:
     if message.entries:
         require_own_entries(node, node.log, message)
     if message.commit > node.commit:
-        reason, expected = "it sends a commit index beyond its own commit index", f"at most {node.commit}"
+        reason = "it sends a commit index beyond its own commit index"
+        expected = f"at most {node.commit}"
         raise Violation(COMMIT_QUORUM, node.id, reason, "message.commit", expected, message.commit, guard=APPEND_TELLS_COMMIT)
 
 
@@ -131,7 +134,8 @@ def require_own_entries(node: Replica, log: Log, message: Message) -> None:
         if own.last_term() not in (None, entry.term) or not own.segment.fits(index, entry.payload):
             reason = "it sends an entry that differs from its own"
             expected = f"{own.last_term()}/{own.segment.payload(index)}"
-            field, seen = f"message.entries, index {index}", f"{entry.term}/{entry.payload}"
+            field = f"message.entries, index {index}"
+            seen = f"{entry.term}/{entry.payload}"
             raise Violation(LOG_MATCHING, node.id, reason, field, expected, seen, guard=APPEND_HAS_ENTRIES)
 
 
@@ -163,7 +167,8 @@ def send_snapshot(cluster: Cluster, node: Node, message: Message) -> None:
     index = 0 if message.snapshot is None else message.snapshot.index
     if index > node.commit:
         reason = "a snapshot covers entries that are not committed"
-        field, expected = "message.snapshot.index", f"at most {node.commit}"
+        field = "message.snapshot.index"
+        expected = f"at most {node.commit}"
         raise Violation(STATE_MACHINE_SAFETY, node.id, reason, field, expected, index, guard=SNAPSHOT_IS_COMMITTED)
     link = message.from_, message.to, message.term
     cluster.sent_snapshots[link] = min(index, cluster.sent_snapshots.get(link, index))
@@ -240,7 +245,8 @@ def _has_previous(node: Node, message: Message) -> bool:
 
 def decide_snapshot(cluster: Cluster, node: Node, event: Event) -> None:
     """What became of the snapshot that was received: it is restored, or moves the commit index, or is ignored."""
-    offered, node.offered = node.offered, None
+    offered = node.offered
+    node.offered = None
     state = event.state
     if offered is None or offered.last <= node.commit:
         return
@@ -250,7 +256,8 @@ def decide_snapshot(cluster: Cluster, node: Node, event: Event) -> None:
         if shown:
             node.commit = index
     elif shown and isinstance(event, ApplyConfChange):
-        node.log, node.commit = offered, index
+        node.log = offered
+        node.commit = index
         node.snapshot_index = index
         membership.restore(node)
     cluster.commit(node, node.commit, node.term)
@@ -268,25 +275,30 @@ def send_append_response(cluster: Cluster, node: Node, message: Message) -> None
         return
     if message.to != node.id and message.term not in cluster.reigns:
         reason = "it acknowledges entries in a term without a leader"
-        evidence, expected = (_request(node),), "a term with a leader"
+        evidence = (_request(node),)
+        expected = "a term with a leader"
         raise Violation(LOG_MATCHING, node.id, reason, "message.term", expected, message.term, evidence, ACKNOWLEDGES_APPEND)
     leader = node.log if message.to == node.id else cluster.leader_log(message.term)
     index = message.index
     if index > node.log.last or index > leader.last:
-        reason, guard = "it acknowledges entries that no leader sent", ACKNOWLEDGES_APPEND
+        reason = "it acknowledges entries that no leader sent"
+        guard = ACKNOWLEDGES_APPEND
         if index > node.log.last:
-            reason, guard = "it acknowledges entries that it does not have", ACKNOWLEDGES_OWN_ENTRY
+            reason = "it acknowledges entries that it does not have"
+            guard = ACKNOWLEDGES_OWN_ENTRY
         expected = f"at most {min(node.log.last, leader.last)}"
         raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, index, (_request(node),), guard)
     if node.log.at(index) != leader.at(index):
         reason = "it acknowledges entries that differ from the leader's"
         expected = f"the leader's entry {index} of term {leader.at(index).last_term()}"
-        seen, evidence = f"its own of term {node.log.at(index).last_term()}", (_request(node),)
+        seen = f"its own of term {node.log.at(index).last_term()}"
+        evidence = (_request(node),)
         raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, seen, evidence, ACKNOWLEDGES_OWN_ENTRY)
 
 
 def _require_own_hint(cluster: Cluster, node: Node, message: Message) -> None:
-    hint, term = message.reject_hint, message.log_term
+    hint = message.reject_hint
+    term = message.log_term
     if hint > node.log.last:
         reason = "it names an entry that it does not have"
         raise Violation(LOG_MATCHING, node.id, reason, "message.reject_hint", f"at most {node.log.last}", hint, (_request(node),))

@@ -32,14 +32,16 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, E
 def require_term_not_older(node: Replica, term: int, since: Evidence | None = None) -> None:
     """A term never goes down."""
     if term < node.term:
-        reason, expected = "it becomes follower of an older term", f"at least {node.term}"
+        reason = "it becomes follower of an older term"
+        expected = f"at least {node.term}"
         raise Violation(MONOTONE_TERM, node.id, reason, "state.term", expected, term, (since,), guards.NEWER_TERM)
 
 
 def require_newer_term(node: Replica, term: int) -> None:
     """A campaign begins a term."""
     if term <= node.term:
-        reason, expected = "it campaigns in a term that is not newer", node.term + 1
+        reason = "it campaigns in a term that is not newer"
+        expected = node.term + 1
         raise Violation(MONOTONE_TERM, node.id, reason, "state.term", expected, term, guard=guards.CAMPAIGN_IN_NEWER_TERM)
 
 
@@ -48,7 +50,8 @@ def require_no_other_vote(node: Replica, candidate: str) -> None:
     if node.vote not in ("", candidate):
         deed = f"votes for node {candidate}" if candidate else "withdraws its vote"
         reason = f"it {deed} in term {node.term} after it has voted for node {node.vote}"
-        evidence, guard = (node.last_vote(),), guards.VOTED_FOR_NO_OTHER
+        evidence = (node.last_vote(),)
+        guard = guards.VOTED_FOR_NO_OTHER
         raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "message.to", node.vote, candidate or "none", evidence, guard)
 
 
@@ -69,7 +72,8 @@ def is_up_to_date(last_term: int, last_index: int, log: Log) -> bool:
 def behind(node: Replica, last_term: int, last_index: int, asked: Evidence) -> Violation:
     """The violation of a vote for a candidate with this last entry, which is not up to date."""
     reason = "it votes for a candidate whose log is behind its own"
-    expected, seen = f"at least {node.log.last_term()}/{node.log.last}", f"{last_term}/{last_index}"
+    expected = f"at least {node.log.last_term()}/{node.log.last}"
+    seen = f"{last_term}/{last_index}"
     field = "last term/index of the candidate"
     return Violation(VOTE_UP_TO_DATE, node.id, reason, field, expected, seen, (asked,), guards.UP_TO_DATE)
 
@@ -82,7 +86,8 @@ def require_no_other_leader(ledger: Ledger, node: Replica, term: int) -> None:
     earlier = ledger.reigns.get(term)
     if earlier is not None and earlier.leader != node.id:
         reason = f"a second node becomes leader of term {term}"
-        evidence, guard = (earlier.evidence(),), node.lacks(node.votes, guards.VOTES)
+        evidence = (earlier.evidence(),)
+        guard = node.lacks(node.votes, guards.VOTES)
         raise Violation(ELECTION_SAFETY, node.id, reason, "actor", earlier.leader, node.id, evidence, guard)
 
 
@@ -90,7 +95,8 @@ def too_few_votes(
     node: Replica, members: Membership, voters: tuple[str, ...], votes: Iterable[Evidence], guard: Guard | None = None
 ) -> Violation:
     """The violation of a leader whose voters are no quorum of the members."""
-    reason, expected = "it becomes leader without a quorum of votes", f"votes of a majority of {shown(*members)}"
+    reason = "it becomes leader without a quorum of votes"
+    expected = f"votes of a majority of {shown(*members)}"
     return Violation(ELECTION_QUORUM, node.id, reason, "votes", expected, shown(voters), votes, guard)
 
 
@@ -124,7 +130,8 @@ def acknowledgements(node: Replica) -> list[Evidence]:
 def require_entry_of_own_term(node: Replica, index: int, evidence: Iterable[Evidence]) -> None:
     """A leader counts only the holders of an entry of its own term (Raft paper, figure 8)."""
     if index > node.log.last:
-        reason, expected = "it commits entries that it does not have", f"at most {node.log.last}"
+        reason = "it commits entries that it does not have"
+        expected = f"at most {node.log.last}"
         raise Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.COMMITS_OWN_ENTRY)
     if node.log.at(index).last_term() != node.term:
         raise older_term_counted(node, index, evidence)
@@ -156,13 +163,15 @@ def too_few_holders(
 
 def applied_too_early(node: Replica, index: int, since: Evidence | None = None) -> Violation:
     """The violation of an entry that is applied before it is committed."""
-    reason, expected = "it applies an entry that it does not know to be committed", f"at most {node.commit}"
+    reason = "it applies an entry that it does not know to be committed"
+    expected = f"at most {node.commit}"
     return Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guards.APPLIES_COMMITTED)
 
 
 def applied_out_of_order(node: Replica, index: int, after: Collection[int], since: Evidence | None = None) -> Violation:
     """The violation of an entry that is applied, although it follows none of the indexes `after`."""
-    reason, expected = "it does not apply entries in order", " or ".join(str(each + 1) for each in sorted(after))
+    reason = "it does not apply entries in order"
+    expected = " or ".join(str(each + 1) for each in sorted(after))
     guard = guards.APPLIES_FORWARD if index < min(after) else None
     return Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guard)
 
@@ -172,7 +181,8 @@ def require_own_entry(node: Replica, index: int, term: int | None, payload: str 
     own = node.log.at(index)
     if (term is not None and own.last_term() not in (None, term)) or not own.segment.fits(index, payload):
         reason = "it applies another entry than its log has"
-        expected, seen = f"{own.last_term()}/{own.segment.payload(index)}", f"{term}/{payload}"
+        expected = f"{own.last_term()}/{own.segment.payload(index)}"
+        seen = f"{term}/{payload}"
         guard = guards.APPLIES_COMMITTED
         raise Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.term/payload", expected, seen, (since,), guard)
     return own

@@ -55,7 +55,8 @@ class SentMessages:
     def get(self, key: int) -> int | None:
         """The value of a key, None if it is not there."""
         key = key & _MASK or 1
-        keys, mask = self._keys, self._mask
+        keys = self._keys
+        mask = self._mask
         slot = key & mask
         while found := keys[slot]:
             if found == key:
@@ -72,7 +73,8 @@ class SentMessages:
 
     def _set(self, key: int, value: int) -> bool:
         """Whether the key is new."""
-        keys, mask = self._keys, self._mask
+        keys = self._keys
+        mask = self._mask
         slot = key & mask
         while (found := keys[slot]) and found != key:
             slot = (slot + 1) & mask
@@ -86,7 +88,8 @@ class SentMessages:
         self._mask = capacity - 1
 
     def _grow(self) -> None:
-        old_keys, old_values = self._keys, self._values
+        old_keys = self._keys
+        old_values = self._values
         self._reserve(2 * len(old_keys))
         for key, value in zip(old_keys, old_values, strict=True):
             if key:

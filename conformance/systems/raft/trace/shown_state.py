@@ -87,7 +87,8 @@ def _explain(cluster: Cluster, node: Node, state: State) -> None:
         raise Violation(MONOTONE_TERM, node.id, reason, "state.term", node.term, state.term, guard=guard)
     if state.vote not in (None, node.vote):
         reason = f"its vote in term {node.term} is not the one it cast"
-        expected, seen = node.vote or "none", state.vote or "none"
+        expected = node.vote or "none"
+        seen = state.vote or "none"
         guard = VOTED_FOR_NO_OTHER if node.vote and state.vote else None
         raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "state.vote", expected, seen, (node.last_vote(),), guard)
     if state.last_index is not None and state.last_index != node.log.last:
@@ -126,7 +127,8 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
     reason = "its configuration is not what the changes that it applied give"
     if state.voters is not None and state.voters != node.voters:
         if not membership.same(state.voters, node.voters):
-            expected, seen = shown(node.voters), shown(state.voters)
+            expected = shown(node.voters)
+            seen = shown(state.voters)
             raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, seen)
         node.voters = state.voters
     outgoing = state.voters_outgoing
@@ -135,5 +137,6 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
     if node.outgoing_options:
         membership.settle_outgoing(cluster, node, outgoing)
     elif not membership.same(outgoing, node.outgoing):
-        expected, seen = shown(node.voters, node.outgoing), shown(node.voters, outgoing)
+        expected = shown(node.voters, node.outgoing)
+        seen = shown(node.voters, outgoing)
         raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, seen)

@@ -16,7 +16,8 @@ def start(cluster: Cluster, event: Start) -> None:
     """`commit` is the index before the first stored entry, `last_index` that of the last one."""
     if not event.actor:
         raise CannotBeJudged("actor: expected the id of a node, got none")
-    before, last = told(event.state, "commit", "start"), told(event.state, "last_index", "start")
+    before = told(event.state, "commit", "start")
+    last = told(event.state, "last_index", "start")
     node = cluster.nodes.get(event.actor)
     if node is not None:
         _start_again(cluster, node, before, last)
@@ -53,7 +54,8 @@ def _start_again(cluster: Cluster, node: Node, before: int, last: int) -> None:
 
 def load_stored_state(cluster: Cluster, node: Node, state: State | None) -> None:
     """The stored term, vote and commit index are loaded, which ends the start."""
-    term, commit = told(state, "term", "become_follower"), told(state, "commit", "become_follower")
+    term = told(state, "term", "become_follower")
+    commit = told(state, "commit", "become_follower")
     vote = None if state is None else state.vote
     possible = [
         (disk, each)
@@ -79,7 +81,9 @@ def _go_on_as(
     cluster: Cluster, node: Node, possible: list[tuple[StableStorage, Survivor]], term: int, vote: str, commit: int
 ) -> None:
     """Every log that may have survived is a possible state of the node; later events show which it is."""
-    node.term, node.vote, node.starting = term, vote, False
+    node.term = term
+    node.vote = vote
+    node.starting = False
     disks = {each.log: disk for disk, each in possible}
     survived = max(each.survived for _, each in possible)
     node.other_disks = []
@@ -87,7 +91,8 @@ def _go_on_as(
     fitting = []
     failed: Violation | None = None
     for each, (log, disk) in zip(nodes, disks.items(), strict=True):
-        each.log, each.commit = log, commit
+        each.log = log
+        each.commit = commit
         try:
             cluster.commit(each, commit, term)
         except Violation as violation:

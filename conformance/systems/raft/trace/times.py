@@ -64,7 +64,8 @@ class Unsampled(Exception):
 
 def first_dropped(times: Sequence[float]) -> int | None:
     """The last event before a gap that sampling has left, None if there is none; raises Unsampled."""
-    first, begin = None, 0
+    first = None
+    begin = 0
     while begin < len(times) and not isnan(times[begin]):
         end = bisect_right(times, times[begin] + 1, begin)
         last = begin + SAMPLED_FIRST - 1

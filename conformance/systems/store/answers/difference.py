@@ -38,7 +38,8 @@ def _in_list(expected: tuple[object, ...], seen: tuple[object, ...], field: str)
         if found is not None:
             return found
     place = min(len(expected), len(seen))
-    one, other = expected[place : place + 1], seen[place : place + 1]
+    one = expected[place : place + 1]
+    other = seen[place : place + 1]
     return Difference(f"{field}[{place}]", shown(*one) if one else NOTHING, shown(*other) if other else NOTHING)
 
 

@@ -128,7 +128,8 @@ class WatchedStream:
 
     def _compare_notification(self, step: Step, seen: WatchResponse, field: str) -> Mismatch | None:
         """Compare a progress notification. It may come at any time, but only after all events up to its revision."""
-        revision, current = (seen.header or _NO_HEADER).revision, self._server.store.revision
+        revision = (seen.header or _NO_HEADER).revision
+        current = self._server.store.revision
         if not self._may_be_notified(seen.watch_id, revision):
             return Mismatch(step, Difference(field, NOTHING, shown(seen)))
         if not self._revisions[0] <= revision <= current:
@@ -153,7 +154,8 @@ class WatchedStream:
 
     def _catch_up(self, queue: deque[Awaited], seen: WatchResponse, field: str) -> Difference | None:
         """The events in their order; they may be divided otherwise if writes came while the watcher was still behind."""
-        revision, current = (seen.header or _NO_HEADER).revision, self._server.store.revision
+        revision = (seen.header or _NO_HEADER).revision
+        current = self._server.store.revision
         if not seen.events[-1].kv.mod_revision <= revision <= current:
             return Difference(f"{field}.header.revision", str(current), str(revision))
         if len({event.kv.mod_revision for event in seen.events}) > self._server.options.watch.batch_revisions:

@@ -113,7 +113,8 @@ def _txn(past: History, operations: tuple[RequestOp, ...]) -> History:
 
 def _changes(past: History, made: Sequence[Change], operation: RequestOp) -> list[Change]:
     """The changes of an operation, after the changes `made` earlier in its transaction."""
-    now, main = contents((*past.changes, *made)), past.revision + 1
+    now = contents((*past.changes, *made))
+    main = past.revision + 1
     match operation:
         case PutRequest(key, value, lease, ignore_value=keeps):
             before = now.get(key)

@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
-APPLIED, REFUSED, COMMITTED = "applied", "refused", "committed"
-READ, READ_PAST, TOLD = "read", "read of a past revision", "revision told"
-SCHEDULED, REMOVED = "compaction scheduled", "batch removed"
-CRASHED, REPLAYED, CRASHED_WITHIN_COMPACTION = "crashed", "replayed", "crashed within a compaction"
-READ_REFUSED, PANICKED = "read refused", "panicked"
+APPLIED = "applied"
+REFUSED = "refused"
+COMMITTED = "committed"
+READ = "read"
+READ_PAST = "read of a past revision"
+TOLD = "revision told"
+SCHEDULED = "compaction scheduled"
+REMOVED = "batch removed"
+CRASHED = "crashed"
+REPLAYED = "replayed"
+CRASHED_WITHIN_COMPACTION = "crashed within a compaction"
+READ_REFUSED = "read refused"
+PANICKED = "panicked"
 
 ALWAYS = (APPLIED, COMMITTED, READ, READ_PAST, TOLD)
 OF_COMPACTIONS = (SCHEDULED, REMOVED)

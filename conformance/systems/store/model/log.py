@@ -12,8 +12,10 @@ from kubeproof.conformance.systems.store.model.history import Log, history
 from kubeproof.conformance.systems.store.model.member import Entry, Fetch, ReadIndex
 from kubeproof.impl.store.requests import CompactionRequest, Request
 
-PROPOSALS, COMPACTIONS = "proposals", "compactions"
-PROPOSE, COMPACT = "propose", "propose_compaction"
+PROPOSALS = "proposals"
+COMPACTIONS = "compactions"
+PROPOSE = "propose"
+COMPACT = "propose_compaction"
 
 
 class Proposed(NamedTuple):

@@ -19,8 +19,10 @@ from kubeproof.impl.store.requests import CompactionRequest, RangeRequest, Reque
 
 CRASHES = "crashes"
 
-APPLY, REPLAY = Event("apply"), Event("replay")
-COMMIT, REMOVE = Event("backend_commit"), Event("compact_remove_batch")
+APPLY = Event("apply")
+REPLAY = Event("replay")
+COMMIT = Event("backend_commit")
+REMOVE = Event("compact_remove_batch")
 CRASH = Event("crash", costs=CRASHES)
 READ = "read"
 TELL = Event("tell_revision")
@@ -28,7 +30,8 @@ SORT = Event("read_sorted")
 
 NOW_MS = 0
 """No time passes: leases end only by revocation."""
-ALL_KEYS, TO_THE_END = b"\x00", b"\x00"
+ALL_KEYS = b"\x00"
+TO_THE_END = b"\x00"
 UNKNOWN_SORT_TARGET = 9
 
 

@@ -23,7 +23,9 @@ from kubeproof.impl.store.requests import (
 
 KEYS = (b"a", b"b", b"c")
 VALUE = b"v"
-LEASE, TTL, LEFT = 1, 10, 5
+LEASE = 1
+TTL = 10
+LEFT = 5
 FIRST = 2
 """The revision of the first write; the empty store has revision 1."""
 

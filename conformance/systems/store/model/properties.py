@@ -39,7 +39,8 @@ class Comparison:
         """A read returns the contents of its revision, past ones included. Reads before the compacted revision are rejected."""
         if not isinstance(state, Member) or state.panic:
             return True
-        server, made = self._server(state), _made(state)
+        server = self._server(state)
+        made = _made(state)
         return all(_read(server, revision) == _expected(made, revision) for revision in range(1, made.revision + 2))
 
     def has_history(self, state: Local) -> bool:

@@ -2,11 +2,20 @@
 
 from __future__ import annotations
 
-OPENED, CREATED, SENT, GOT, READ = "stream opened", "watch created", "response sent", "events received", "history read"
-RETRIED, CANCELED = "victims retried", "watch canceled"
-BROKEN, ENDED = "stream broken", "stream ended"
-REQUESTED, NOTIFIED, PROGRESSED = "progress requested", "progress notified", "progress received"
-SNAPSHOT_TAKEN, SNAPSHOT_RESTORED = "snapshot taken", "snapshot restored"
+OPENED = "stream opened"
+CREATED = "watch created"
+SENT = "response sent"
+GOT = "events received"
+READ = "history read"
+RETRIED = "victims retried"
+CANCELED = "watch canceled"
+BROKEN = "stream broken"
+ENDED = "stream ended"
+REQUESTED = "progress requested"
+NOTIFIED = "progress notified"
+PROGRESSED = "progress received"
+SNAPSHOT_TAKEN = "snapshot taken"
+SNAPSHOT_RESTORED = "snapshot restored"
 
 ALWAYS = (OPENED, CREATED, SENT, GOT, READ)
 OF_SNAPSHOTS = (SNAPSHOT_TAKEN, SNAPSHOT_RESTORED)

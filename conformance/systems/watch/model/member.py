@@ -18,10 +18,15 @@ from kubeproof.impl.store import Backend, Server
 from kubeproof.impl.store.compaction import remove_batch
 from kubeproof.impl.store.requests import WatchProgressRequest
 
-BREAKS, SNAPSHOTS = "breaks", "snapshots"
+BREAKS = "breaks"
+SNAPSHOTS = "snapshots"
 
-SYNC, RETRY = Event("sync_unsynced"), Event("retry_victims")
-SEND, NOTIFY, BREAK, RESTORE = "send", "notify_progress", "stream_ends", "restore_snapshot"
+SYNC = Event("sync_unsynced")
+RETRY = Event("retry_victims")
+SEND = "send"
+NOTIFY = "notify_progress"
+BREAK = "stream_ends"
+RESTORE = "restore_snapshot"
 
 Asked = Entry | Open | RequestProgress | FetchSnapshot | Snapshot
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 from kubeproof.conformance.systems.store.model.menu import KEYS, VALUE
 from kubeproof.impl.store.requests import FROM_KEY, DeleteRangeRequest, FilterType, PutRequest, TxnRequest, WatchCreateRequest
 
-PUT, PUT_OTHER, DELETE = PutRequest(KEYS[0], VALUE), PutRequest(KEYS[1], VALUE), DeleteRangeRequest(KEYS[0])
+PUT = PutRequest(KEYS[0], VALUE)
+PUT_OTHER = PutRequest(KEYS[1], VALUE)
+DELETE = DeleteRangeRequest(KEYS[0])
 BOTH = TxnRequest(success=(PUT, PUT_OTHER))
 
 PUTS = (PUT,)

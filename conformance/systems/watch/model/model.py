@@ -110,7 +110,8 @@ def model(
     requests = menu.watches(watches, start, filters=filters, progress_notify=notifications)
     script = Script(menu.MIXED if mixed else menu.PUTS)
     has_victims = room < sum(properties.revisions_wanted(each, script.first(proposals)) for each in requests)
-    asks, log = progress > 0 or any_progress, members + clients
+    asks = progress > 0 or any_progress
+    log = members + clients
     budgets = {PROPOSALS: proposals, COMPACTIONS: compactions, CRASHES: crashes, BREAKS: breaks, SNAPSHOTS: snapshots}
     return Model(
         WatchSystem(

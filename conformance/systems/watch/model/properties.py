@@ -27,7 +27,8 @@ Promise = Callable[[WatchCreateRequest, Watched, Log], bool]
 
 def wants(request: WatchCreateRequest, event: Event) -> bool:
     """Whether an event is in the watch's range and passes its filters."""
-    key, end = request.key, end_of(request.range_end)
+    key = request.key
+    end = end_of(request.range_end)
     in_range = event.kv.key == key if end is None else key <= event.kv.key and (not end or event.kv.key < end)
     hidden = FilterType.NODELETE if event.type is EventType.DELETE else FilterType.NOPUT
     return in_range and hidden not in request.filters
@@ -154,7 +155,8 @@ class Informed:
 
     def have_all(self, *states: Local) -> bool:
         """Every client has a stream and all matching events, except for canceled watches."""
-        log, revision = _log(states), _revision(states)
+        log = _log(states)
+        revision = _revision(states)
         return all(
             watched.compacted or (client.member is not None and has_all(request, watched, log, revision))
             for client in clients(states)

@@ -98,7 +98,8 @@ def _written(before: MemberView, after: MemberView, free: int, room: Room) -> It
 
 def _read(before: MemberView, was: WatcherView, now: WatcherView, free: int, room: Room) -> Iterator[Proposal]:
     """The actions of an unsynced watcher that read the history: up to the current revision, or as much as one response holds."""
-    w, new = was.watcher, _new(now, free)
+    w = was.watcher
+    new = _new(now, free)
     if was.group is not Group.UNSYNCED or was[:3] == now[:3]:
         return
     behind = before.revision + 1 if now.group is Group.SYNCED else now.min_revision

@@ -134,7 +134,8 @@ def places_after(before: Member, after: Member, sent: int | None, *, together: b
 
     `sent` is the stream whose first response was delivered.
     """
-    waited, free = places_before(before), last_place(before) + 1
+    waited = places_before(before)
+    free = last_place(before) + 1
     found: dict[int, Sequence[int]] = {}
     for stream in after.server.watches:
         kept = list(waited.get(stream.id, ()))[stream.id == sent :]

@@ -204,7 +204,8 @@ class Map:
     # ---- clients
 
     def _of_client(self, client: ClientComponent, before: Client, cause: object, after: Client) -> Abstract:
-        known, calls = self.client(client, before), list[Proposal]()
+        known = self.client(client, before)
+        calls = list[Proposal]()
         if isinstance(cause, Sent):
             known, calls = self._receiving(client, before, cause.response)
         elif isinstance(cause, Ended):
@@ -232,7 +233,8 @@ class Map:
         """The facts of a client when a response arrives, including a cancellation in it, and the actions that deliver it."""
         assert response.header is not None
         told = Response(1, changes(response.events), 0 if response.events else response.header.revision)
-        facts, calls = _copy(self.client(client, state)), list[Proposal]()
+        facts = _copy(self.client(client, state))
+        calls = list[Proposal]()
         for request, w in zip(client.requests, _watchers(client), strict=True):
             if w in _live(client, state) and is_for(request, response):
                 if response.canceled:
@@ -310,7 +312,8 @@ def _places(places: range) -> Mapping[Sort, Sequence[int]]:
 
 def all_places(model: Model) -> range:
     """Enough places for all responses: for each watch of each stream, every proposal and every progress notification."""
-    system, budgets = model.system, {name: left or 0 for name, left in model.budgets.items()}
+    system = model.system
+    budgets = {name: left or 0 for name, left in model.budgets.items()}
     assert isinstance(system, WatchSystem)
     watches = sum(len(client.requests) for client in system.clients)
     streams = 1 + budgets[BREAKS] + budgets[CRASHES]
@@ -328,7 +331,8 @@ def placed(step: Abstract, state: Structure) -> Abstract:
     """The same step, with each place replaced by the response's place among all sent so far."""
     free: int = max(state.values[spec.last_place].values())
     last = max(step.before.values.get(spec.last_place, {}).values(), default=0)
-    here, in_flight = step.before.true.get(spec.on_stream, set()), state.true[spec.on_stream]
+    here = step.before.true.get(spec.on_stream, set())
+    in_flight = state.true[spec.on_stream]
     names: dict[tuple[Any, Any], int] = {
         (w, place): whole for w in {w for w, _ in here} for place, whole in zip(_of(w, here), _of(w, in_flight), strict=False)
     }
@@ -337,7 +341,8 @@ def placed(step: Abstract, state: Structure) -> Abstract:
         return names.get((w, place), free + place - last)
 
     def renamed(known: Known) -> Known:
-        true, closed = dict(known.true), dict(known.closed)
+        true = dict(known.true)
+        closed = dict(known.closed)
         for relation in (spec.on_stream, spec.carries, spec.progress_at):
             for tuples in (true, closed):
                 if relation in tuples:

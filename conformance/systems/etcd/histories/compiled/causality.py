@@ -19,7 +19,8 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
 @compiled
 def is_causal(slots: Any, known: Words, stale: int, watch: int, order: Order) -> bool:
     """Whether each revision is shown only after all calls that precede it. Makes `calls` the latest of all up to a place."""
-    calls, last = order.calls, len(order.writers) - 1
+    calls = order.calls
+    last = len(order.writers) - 1
     for place in range(1, len(calls)):
         calls[place] = max(calls[place], calls[place - 1])
     while stale:
@@ -30,7 +31,8 @@ def is_causal(slots: Any, known: Words, stale: int, watch: int, order: Order) ->
     while watch:
         response = slots[watch + WATCH.responses]
         while response:
-            revision, time = slots[response + RESPONSE.revision], slots[response + RESPONSE.time]
+            revision = slots[response + RESPONSE.revision]
+            time = slots[response + RESPONSE.time]
             event = slots[response + RESPONSE.events]
             while event:
                 revision = max(revision, slots[event + EVENT.revision])

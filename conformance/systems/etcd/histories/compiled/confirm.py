@@ -78,8 +78,10 @@ def examine(
         )
     except Unusual:
         return None
-    slots, words = records.slots, records.texts.words
-    found, is_key = np.zeros(len(Counts._fields), np.int64), np.zeros(len(words), np.bool_)
+    slots = records.slots
+    words = records.texts.words
+    found = np.zeros(len(Counts._fields), np.int64)
+    is_key = np.zeros(len(words), np.bool_)
     survey(slots, known, first, stale, watch, found, is_key)
     counts = Counts(*found.tolist())
     if counts.unusual or counts.last > counts.operations + counts.events + 1:
@@ -99,7 +101,8 @@ def examine(
         reads=np.zeros(1 + counts.past_reads + counts.stale_reads, np.int64),
         stale=stale,
     )
-    is_linearizable, wrong = is_in_time(order) and twice > counts.last, 0
+    is_linearizable = is_in_time(order) and twice > counts.last
+    wrong = 0
     for revision in range(1, min(twice, counts.last + 1), REVISIONS_BETWEEN_LIMITS):
         limits.check()
         following = min(twice, counts.last + 1, revision + REVISIONS_BETWEEN_LIMITS)
@@ -131,7 +134,8 @@ def _are_compactions_right(records: Records, known: Words, first: int, counts: C
         return False  # a revision that no other answer shows
     last = max(use.revision for use in uses if use.answer != READ)
     _, after, ranks, calls, ends = listed(records, known, first, ANSWERED, counts.operations)
-    by_call, by_end = np.argsort(calls), np.argsort(ends)
+    by_call = np.argsort(calls)
+    by_end = np.argsort(ends)
     highest: Any = np.minimum.accumulate((after - (ranks == WRITES))[by_call][::-1])[::-1]
     revisions = Revisions._make((calls[by_call], highest, ends[by_end], np.maximum.accumulate(after[by_end])))
     history = as_history([use for use in uses if use.answer != READ or use.revision < last], revisions)
@@ -168,7 +172,8 @@ def _order(counts: Counts, texts: int) -> Order:
 def _store(counts: Counts, texts: int, leases: Any, granted: Any, keys: Sequence[int]) -> Store:
     """An empty store with room for all changes. `keys` are in order, if there are ranges of them."""
     ids, places = np.unique(leases, return_inverse=True)
-    exists, ranks = np.zeros(len(ids), np.int64), np.zeros(texts if len(keys) else 0, np.int64)
+    exists = np.zeros(len(ids), np.int64)
+    ranks = np.zeros(texts if len(keys) else 0, np.int64)
     np.maximum.at(exists, places, granted)
     ranks[keys] = np.arange(len(keys))
     return Store(

@@ -96,7 +96,8 @@ class Order(NamedTuple):
 @compiled
 def kind_of(slots: Any, known: Words, operation: int) -> int:
     """The kind of an operation."""
-    request, answer = slots[operation + OPERATION.request], slots[operation + OPERATION.answer]
+    request = slots[operation + OPERATION.request]
+    answer = slots[operation + OPERATION.answer]
     is_read = slots[request + REQUEST.range] != 0
     if slots[request + REQUEST.type] == known.defragment or (slots[answer + ANSWER.error] and is_read):
         return IGNORED
@@ -119,11 +120,13 @@ def survey(slots: Any, known: Words, operation: int, stale: int, watch: int, cou
     while operation:
         kind = kind_of(slots, known, operation)
         if kind != IGNORED:
-            request, answer = slots[operation + OPERATION.request], slots[operation + OPERATION.answer]
+            request = slots[operation + OPERATION.request]
+            answer = slots[operation + OPERATION.answer]
             counts[C.operations] += 1
             counts[C.unusual] += kind == UNUSUAL
             if kind == ANSWERED:
-                call, end = slots[operation + OPERATION.call], slots[operation + OPERATION.end]
+                call = slots[operation + OPERATION.call]
+                end = slots[operation + OPERATION.end]
                 is_first = counts[C.answered] == 0
                 counts[C.answered] += 1
                 counts[C.unusual] += end < call
@@ -145,11 +148,13 @@ def survey(slots: Any, known: Words, operation: int, stale: int, watch: int, cou
         stale = slots[stale]
     counts[C.last] = counts[C.last_answered]
     while watch:
-        request, before = slots[watch + WATCH.request], counts[C.events]
+        request = slots[watch + WATCH.request]
+        before = counts[C.events]
         first = slots[request + WATCH_REQUEST.revision]
         counts[C.unusual] += first < 0 or slots[watch + WATCH.created] != 0 or slots[request + WATCH_REQUEST.end] != 0
         is_selective = slots[request + WATCH_REQUEST.key] != 0 or not slots[request + WATCH_REQUEST.with_prefix]
-        response, is_resumed = slots[watch + WATCH.responses], first != 0
+        response = slots[watch + WATCH.responses]
+        is_resumed = first != 0
         while response:
             counts[C.responses] += 1
             counts[C.unusual] += slots[response + RESPONSE.revision] < slots[response + RESPONSE.is_progress_notify]
@@ -196,11 +201,16 @@ def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, 
 
     Returns the first revision that two requests have made, or the one behind the last if there is none; 0 if a read is unusual.
     """
-    first_operation, first_stale, last = operation, stale, len(order.writers) - 1
-    count, unanswered, twice = 0, 0, last + 1
+    first_operation = operation
+    first_stale = stale
+    last = len(order.writers) - 1
+    count = 0
+    unanswered = 0
+    twice = last + 1
     while operation:
         kind = kind_of(slots, known, operation)
-        request, answer = slots[operation + OPERATION.request], slots[operation + OPERATION.answer]
+        request = slots[operation + OPERATION.request]
+        answer = slots[operation + OPERATION.answer]
         lease = slots[request + REQUEST.lease_grant] or slots[request + REQUEST.lease_revoke]
         if kind != IGNORED and lease:
             leases[count] = slots[lease + LEASE.lease_id]
@@ -209,7 +219,8 @@ def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, 
         if kind == UNANSWERED:
             unanswered = _link(slots, known, operation, slots[request + REQUEST.txn], order, unanswered)
         elif kind == ANSWERED:
-            revision, txn = slots[answer + ANSWER.revision], slots[request + REQUEST.txn]
+            revision = slots[answer + ANSWER.revision]
+            txn = slots[request + REQUEST.txn]
             is_write = txn != 0 and has_written(slots, known, txn, slots[answer + ANSWER.txn])
             if is_write and order.writers[revision] == 0:
                 order.writers[revision] = operation
@@ -262,7 +273,8 @@ def _read_revision(slots: Any, request: int, shown: int) -> int:
 def _fill(slots: Any, known: Words, operation: int, order: Order, is_stale: bool) -> None:
     """Enter all operations that are no writers. `first` moves on with each."""
     while operation:
-        request, answer = slots[operation + OPERATION.request], slots[operation + OPERATION.answer]
+        request = slots[operation + OPERATION.request]
+        answer = slots[operation + OPERATION.answer]
         revision = slots[answer + ANSWER.revision]
         if kind_of(slots, known, operation) == ANSWERED and (is_stale or order.writers[revision] != operation):
             at = _read_revision(slots, request, revision)
@@ -296,7 +308,8 @@ def link_events(slots: Any, watch: int, order: Order, last: Any) -> int:
     """
     count = repeated = 0
     while watch:
-        response, before = slots[watch + WATCH.responses], count
+        response = slots[watch + WATCH.responses]
+        before = count
         while response:
             event = slots[response + RESPONSE.events]
             while event:

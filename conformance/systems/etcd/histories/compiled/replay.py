@@ -60,7 +60,8 @@ def replay(
         store.first[revision] = store.used[0]
         writer = order.writers[revision]
         if writer:
-            txn, answer = slots[slots[writer + OPERATION.request] + REQUEST.txn], slots[writer + OPERATION.answer]
+            txn = slots[slots[writer + OPERATION.request] + REQUEST.txn]
+            answer = slots[writer + OPERATION.answer]
             if revision == 1 or not run(slots, words, known, store, txn, slots[answer + ANSWER.txn], revision):
                 return writer  # the first revision is that of the empty store
         elif revision > last_answered:
@@ -85,7 +86,8 @@ def replay(
 @compiled
 def _has_changed_nothing(slots: Any, words: Any, known: Words, store: Store, operation: int, revision: int) -> bool:
     """Whether an answer is right that shows the state of this revision. The writer of the revision may be a lease that ended."""
-    request, answer = slots[operation + OPERATION.request], slots[operation + OPERATION.answer]
+    request = slots[operation + OPERATION.request]
+    answer = slots[operation + OPERATION.answer]
     if slots[request + REQUEST.range]:
         return is_right(slots, words, store, slots[request + REQUEST.range], slots[answer + ANSWER.range], known.end)
     changes = store.used[0]
@@ -108,7 +110,8 @@ def follow(slots: Any, words: Any, known: Words, store: Store, order: Order) -> 
     store.granted[:] = GRANTED
     for revision in range(1, len(order.writers)):
         store.first[revision] = store.used[0]
-        event, writer = order.shown[revision], order.writers[revision]
+        event = order.shown[revision]
+        writer = order.writers[revision]
         txn = slots[slots[writer + OPERATION.request] + REQUEST.txn]
         if writer and (event == 0 or can_have_made(slots, words, known, store, txn, order.events, event)):
             run(slots, words, known, store, txn, 0, revision)
@@ -123,7 +126,8 @@ def follow(slots: Any, words: Any, known: Words, store: Store, order: Order) -> 
 @compiled
 def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revision: int) -> bool:
     """Find what has made a revision: the end of a lease, or a transaction without an answer that does what watches show."""
-    latest_call, event = order.ends[2 * revision + 1], order.shown[revision]
+    latest_call = order.ends[2 * revision + 1]
+    event = order.shown[revision]
     for at in range(order.first[revision], order.first[revision + 1]):
         operation = order.others[at]
         end = slots[slots[operation + OPERATION.request] + REQUEST.lease_revoke]
@@ -135,7 +139,8 @@ def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revi
     if event == 0:
         return False
     key = slots[order.events[event, 0] + EVENT.key]
-    number, before = order.changing[key], 0
+    number = order.changing[key]
+    before = 0
     while number:
         operation, following = order.unanswered[number]
         if slots[operation + OPERATION.end] == TAKEN:

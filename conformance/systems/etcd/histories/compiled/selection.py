@@ -28,7 +28,8 @@ def list_operations(slots: Any, known: Words, operation: int, kind: int, found: 
     count = 0
     while operation:
         if kind_of(slots, known, operation) == kind:
-            request, answer = slots[operation + OPERATION.request], slots[operation + OPERATION.answer]
+            request = slots[operation + OPERATION.request]
+            answer = slots[operation + OPERATION.answer]
             txn = slots[request + REQUEST.txn]
             rank = MAY_WRITE if slots[request + REQUEST.lease_revoke] else READS
             if txn and has_written(slots, known, txn, slots[answer + ANSWER.txn]):
@@ -61,7 +62,8 @@ def select(slots: Any, known: Words, operation: int, chosen: Any, ranks: Any, lo
         kind = kind_of(slots, known, operation)
         if kind in (ANSWERED, UNANSWERED):
             request = slots[operation + OPERATION.request]
-            wanted, txn = slots[request + REQUEST.range], slots[request + REQUEST.txn]
+            wanted = slots[request + REQUEST.range]
+            txn = slots[request + REQUEST.txn]
             is_about = slots[request + REQUEST.lease_revoke] != 0 or _reads(slots, known, wanted, chosen, ranks, lowest, highest)
             condition = slots[txn + TXN.conditions]
             while condition and not is_about:
@@ -70,7 +72,8 @@ def select(slots: Any, known: Words, operation: int, chosen: Any, ranks: Any, lo
             for field in (TXN.operations_on_success, TXN.operations_on_failure):
                 step = slots[txn + field]
                 while step and not is_about:
-                    put, delete = slots[slots[step + STEP.put] + PUT.key], slots[slots[step + STEP.delete] + DELETE.key]
+                    put = slots[slots[step + STEP.put] + PUT.key]
+                    delete = slots[slots[step + STEP.delete] + DELETE.key]
                     is_about = chosen[put] or chosen[delete]
                     is_about = is_about or _reads(slots, known, slots[step + STEP.range], chosen, ranks, lowest, highest)
                     step = slots[step]
@@ -83,7 +86,8 @@ def select(slots: Any, known: Words, operation: int, chosen: Any, ranks: Any, lo
 
 @compiled
 def _reads(slots: Any, known: Words, wanted: int, chosen: Any, ranks: Any, lowest: int, highest: int) -> bool:
-    start, end = slots[wanted + RANGE.start], slots[wanted + RANGE.end]
+    start = slots[wanted + RANGE.start]
+    end = slots[wanted + RANGE.end]
     if slots[wanted + RANGE.revision]:
         return False
     return ranks[start] <= highest and (end == known.end or lowest < ranks[end]) if end else chosen[start]

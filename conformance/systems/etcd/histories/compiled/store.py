@@ -37,12 +37,17 @@ class Store(NamedTuple):
 @compiled
 def change(store: Store, key: int, revision: int, value: int, lease: int, exists: bool) -> None:
     """Put or delete a key. `lease` is the place of an id, or -1."""
-    changes, before, number = store.changes, store.latest[key], store.used[0]
+    changes = store.changes
+    before = store.latest[key]
+    number = store.used[0]
     store.used[0] = number + 1
     store.latest[key] = number
-    changes[number, KEY], changes[number, REVISION], changes[number, BEFORE] = key, revision, before
+    changes[number, KEY] = key
+    changes[number, REVISION] = revision
+    changes[number, BEFORE] = before
     changes[number, VERSION] = changes[before, VERSION] + 1 if exists else 0
-    changes[number, VALUE_AT], changes[number, LEASE_AT] = value, lease
+    changes[number, VALUE_AT] = value
+    changes[number, LEASE_AT] = lease
     if lease >= 0:
         changes[number, SAME_LEASE], store.leased[lease] = store.leased[lease], number
     difference = np.int64(exists) - (changes[before, VERSION] > 0)
@@ -63,7 +68,8 @@ def lease_of(store: Store, lease: int) -> int:
 @compiled
 def end_lease(store: Store, lease: int, revision: int) -> int:
     """Delete all keys of a lease. Returns how many these are."""
-    number, count = store.leased[lease], 0
+    number = store.leased[lease]
+    count = 0
     store.leased[lease] = 0
     while number:
         key = store.changes[number, KEY]
@@ -80,8 +86,10 @@ def end_lease(store: Store, lease: int, revision: int) -> int:
 @compiled
 def is_same(slots: Any, words: Any, value: int, other: int) -> bool:
     """Whether two values may be the same. Long ones may be recorded as their hash."""
-    text, digest = slots[value + VALUE.value], slots[value + VALUE.hash]
-    other_text, other_digest = slots[other + VALUE.value], slots[other + VALUE.hash]
+    text = slots[value + VALUE.value]
+    digest = slots[value + VALUE.hash]
+    other_text = slots[other + VALUE.value]
+    other_digest = slots[other + VALUE.hash]
     if digest == 0 and other_digest:
         return hash_of(words, text) == other_digest
     if other_digest == 0 and digest:
@@ -102,7 +110,9 @@ def hash_of(words: Any, text: int) -> int:
 @compiled
 def is_right(slots: Any, words: Any, store: Store, wanted: int, result: int, everything: int) -> bool:
     """Whether the result of a read shows the store as it is."""
-    start, end, limit = slots[wanted + RANGE.start], slots[wanted + RANGE.end], slots[wanted + RANGE.limit]
+    start = slots[wanted + RANGE.start]
+    end = slots[wanted + RANGE.end]
+    limit = slots[wanted + RANGE.limit]
     if slots[wanted + RANGE.count_only]:
         return False
     first: Any = 0
@@ -115,7 +125,9 @@ def is_right(slots: Any, words: Any, store: Store, wanted: int, result: int, eve
         existing = np.int64(store.changes[store.latest[start], VERSION] > 0)
     if slots[result + RESULT.count] != existing:
         return False
-    pair, shown, rank = slots[result + RESULT.pairs], 0, first - 1
+    pair = slots[result + RESULT.pairs]
+    shown = 0
+    rank = first - 1
     while pair:
         key = slots[pair + PAIR.key]
         if end:
@@ -144,7 +156,8 @@ def _existing_before(store: Store, rank: int) -> int:
 
 @compiled
 def _is_pair(slots: Any, words: Any, store: Store, number: int, pair: int, keys_only: int) -> bool:
-    changes, value = store.changes, slots[pair + PAIR.value]
+    changes = store.changes
+    value = slots[pair + PAIR.value]
     if changes[number, VERSION] == 0 or changes[number, VERSION] != slots[pair + PAIR.version]:
         return False
     if changes[number, REVISION] != slots[pair + PAIR.mod_revision] or slots[pair + PAIR.created] or slots[pair + PAIR.lease]:

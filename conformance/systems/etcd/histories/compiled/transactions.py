@@ -54,7 +54,8 @@ def has_written(slots: Any, known: Words, txn: int, answer: int) -> bool:
     while step and result:
         if slots[step + STEP.type] == known.put or slots[result + RESULT.deleted]:
             return True
-        step, result = slots[step], slots[result]
+        step = slots[step]
+        result = slots[result]
     return False
 
 
@@ -109,7 +110,9 @@ def can_have_made(slots: Any, words: Any, known: Words, store: Store, txn: int, 
                 return False  # it was rejected
         step = slots[step]
     while event:
-        record, step, is_found = events[event, 0], first, False
+        record = events[event, 0]
+        step = first
+        is_found = False
         while step and not is_found:
             key = slots[record + EVENT.key]
             if slots[record + EVENT.type] == known.delete:

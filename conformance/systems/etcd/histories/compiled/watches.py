@@ -26,7 +26,9 @@ def doubtful(slots: Any, words: Any, known: Words, store: Store, watch: int, see
 
     `seen` has room for each change; `one_change` says that no revision has several.
     """
-    number, low, high = 0, NO_REVISION, 0
+    number = 0
+    low = NO_REVISION
+    high = 0
     while watch:
         number += 1
         low, high = _doubtful(slots, words, known, store, watch, seen, number, one_change, low, high)
@@ -48,11 +50,13 @@ def _doubtful(
     high: int,
 ) -> tuple[int, int]:
     """The range of revisions from `low` to `high`, extended by the doubtful ones of one watch."""
-    request, response = slots[watch + WATCH.request], slots[watch + WATCH.responses]
+    request = slots[watch + WATCH.request]
+    response = slots[watch + WATCH.responses]
     first = following = slots[request + WATCH_REQUEST.revision]
     latest = progress = last = 0
     while response:
-        event, is_right = slots[response + RESPONSE.events], True
+        event = slots[response + RESPONSE.events]
+        is_right = True
         if event and slots[event + EVENT.revision] == latest:
             is_right = False  # other events of this revision came before
         if first == 0:
@@ -67,25 +71,33 @@ def _doubtful(
                 is_right = False
             if revision > following:
                 missed = _missed(slots, words, store, request, following, revision, seen, number)
-                is_right, lowest = is_right and missed == 0, min(lowest, missed or lowest)
+                is_right = is_right and missed == 0
+                lowest = min(lowest, missed or lowest)
                 following = revision
             change = _change_of(store, revision, slots[event + EVENT.key])
             is_new = change != 0 and seen[change] != number and _selects(slots, words, request, slots[event + EVENT.key])
             is_right = is_right and is_new and _is_event(slots, words, known, store, event, change)
             seen[change] = number
-            lowest, highest, last = min(lowest, revision), max(highest, revision), max(last, revision)
+            lowest = min(lowest, revision)
+            highest = max(highest, revision)
+            last = max(last, revision)
             latest = revision
             event = slots[event]
         if slots[response + RESPONSE.is_progress_notify]:
             shown = slots[response + RESPONSE.revision]
             is_right = is_right and shown >= max(progress, latest)
-            lowest, highest, progress, last = min(lowest, shown), max(highest, shown), shown, max(last, shown)
+            lowest = min(lowest, shown)
+            highest = max(highest, shown)
+            progress = shown
+            last = max(last, shown)
         response = slots[response]
         if response == 0 and last >= following:
             missed = _missed(slots, words, store, request, following, last + 1, seen, number)
-            is_right, lowest = is_right and missed == 0, min(lowest, missed or lowest)
+            is_right = is_right and missed == 0
+            lowest = min(lowest, missed or lowest)
         if not is_right:
-            low, high = min(low, lowest), max(high, highest, 1)
+            low = min(low, lowest)
+            high = max(high, highest, 1)
     return low, high
 
 
@@ -105,20 +117,30 @@ def responses_about(slots: Any, watch: int, low: int, high: int) -> tuple[int, i
 
     The first one is 0 if there are none.
     """
-    response, before, begin, since, count = slots[watch + WATCH.responses], 0, 0, 0, 0
+    response = slots[watch + WATCH.responses]
+    before = 0
+    begin = 0
+    since = 0
+    count = 0
     while response:
-        event, is_progress = slots[response + RESPONSE.events], slots[response + RESPONSE.is_progress_notify]
-        shown, is_low, is_high = slots[response + RESPONSE.revision], False, False
+        event = slots[response + RESPONSE.events]
+        is_progress = slots[response + RESPONSE.is_progress_notify]
+        shown = slots[response + RESPONSE.revision]
+        is_low = False
+        is_high = False
         if is_progress:
-            is_low, is_high = shown >= low, shown <= high
+            is_low = shown >= low
+            is_high = shown <= high
         while event:
-            is_low, is_high = is_low or slots[event + EVENT.revision] >= low, is_high or slots[event + EVENT.revision] <= high
+            is_low = is_low or slots[event + EVENT.revision] >= low
+            is_high = is_high or slots[event + EVENT.revision] <= high
             event = slots[event]
         since += 1
         if begin == 0 and is_low:
             begin = before or slots[watch + WATCH.responses]
         if begin == 0 and slots[response + RESPONSE.events]:
-            before, since = response, 1
+            before = response
+            since = 1
         if begin and is_high:
             count = since
         response = slots[response]
@@ -137,8 +159,10 @@ def _change_of(store: Store, revision: int, key: int) -> int:
 @compiled
 def _is_event(slots: Any, words: Any, known: Words, store: Store, event: int, change: int) -> bool:
     """Whether an event shows a change as it was."""
-    changes, value = store.changes, slots[event + EVENT.value]
-    before, is_put = changes[change, BEFORE], slots[event + EVENT.type] != known.delete
+    changes = store.changes
+    value = slots[event + EVENT.value]
+    before = changes[change, BEFORE]
+    is_put = slots[event + EVENT.type] != known.delete
     if is_put != (changes[change, VERSION] > 0) or slots[event + EVENT.is_create] != (changes[before, VERSION] == 0):
         return False
     if not is_same(slots, words, value, changes[change, VALUE_AT]):

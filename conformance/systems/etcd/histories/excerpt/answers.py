@@ -118,7 +118,8 @@ def _explained(
 def _too_late(answered: Answered) -> Any:
     """The places of an operation, and of the first later one that had returned before its call; none if time allows the order."""
     certain = np.flatnonzero(answered.ranks != MAY_WRITE)
-    calls, ends = answered.calls[certain], answered.ends[certain]
+    calls = answered.calls[certain]
+    ends = answered.ends[certain]
     late = np.flatnonzero(ends[1:] < np.maximum.accumulate(calls)[:-1])[:1] + 1
     return certain[[np.argmax(calls[: late[0]]), late[0]]] if len(late) else late
 
@@ -135,9 +136,11 @@ def _backwards(answered: Answered) -> Any:
 
 def _about(keys: Collection[str], found: Examined) -> Any:
     """The records of all operations about some keys."""
-    slots, ranks = found.records.slots, found.store.ranks
+    slots = found.records.slots
+    ranks = found.store.ranks
     numbers = [found.records.number(each) for each in keys]
-    chosen, places = np.zeros(len(found.store.latest), np.bool_), ranks[numbers] if len(ranks) and numbers else [0]
+    chosen = np.zeros(len(found.store.latest), np.bool_)
+    places = ranks[numbers] if len(ranks) and numbers else [0]
     chosen[numbers] = True
     selected = np.zeros(found.counts.operations, np.int64)
     return selected[: select(slots, found.known, found.operations, chosen, ranks, min(places), max(places), selected)]
@@ -145,7 +148,8 @@ def _about(keys: Collection[str], found: Examined) -> Any:
 
 def _keys(operation: Operation, found: Examined, objects: Objects) -> Iterator[str]:
     """The keys about which an answer may be wrong: of a range, those that it shows otherwise than they were."""
-    request, answer = operation.request, operation.answer
+    request = operation.request
+    answer = operation.answer
     if request.txn is not None:
         yield from (condition.key for condition in request.txn.conditions or ())
         yield from changed_keys(operation)
@@ -179,7 +183,9 @@ class SomeKeys(PossibleStore):
 
     def __init__(self, unknown: Sequence[Operation], keys: Collection[str], unmade: Mapping[int, int]) -> None:
         super().__init__(unknown)
-        self._some, self._unmade, self._revisions = keys, unmade, sorted(unmade)
+        self._some = keys
+        self._unmade = unmade
+        self._revisions = sorted(unmade)
 
     def skip_to(self, revision: int, latest_call: int, following: Operation) -> None:  # noqa: ARG002
         for made in self._revisions[bisect_right(self._revisions, self.revision) : bisect_right(self._revisions, revision)]:

@@ -54,7 +54,8 @@ def excerpt_of(found: Examined, paths: Sequence[str], unique_revisions: bool, li
     if found.low or reads:
         if has_guesses(found):
             return None  # what is known of them depends on all requests without an answer
-        low, high = min([*revisions, found.low or revisions[0]]), max([*revisions, found.high])
+        low = min([*revisions, found.low or revisions[0]])
+        high = max([*revisions, found.high])
         watches = watches_about(found, objects, low, high)
         shown = [event.revision for watch in watches for each in watch.responses or () for event in each.events or ()]
         recording = recording._replace(

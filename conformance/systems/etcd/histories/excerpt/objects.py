@@ -21,7 +21,8 @@ class Objects:
     """The objects of a history. Each operation is the same object every time."""
 
     def __init__(self, found: Examined, paths: Sequence[str]) -> None:
-        self._found, self._paths = found, paths
+        self._found = found
+        self._paths = paths
         self._operations: dict[int, Operation] = {}
         self._records: dict[int, int] = {}
         """Of each operation, by its id, and the watch of each response."""

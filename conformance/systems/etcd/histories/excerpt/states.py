@@ -18,7 +18,8 @@ from kubeproof.conformance.systems.etcd.histories.watching import Watch
 
 def watches_about(found: Examined, objects: Objects, low: int, high: int) -> list[Watch]:
     """All watches, as far as they are about some revisions."""
-    watches, record = [], found.watches
+    watches = []
+    record = found.watches
     while record:
         watches.append(objects.watch(record, low, high))
         record = int(found.records.slots[record])
@@ -49,7 +50,8 @@ def has_guesses(found: Examined) -> bool:
 
 def _seen(found: Examined, revision: int) -> Iterator[int]:
     """The keys that watches show at a revision."""
-    order, link = found.order, int(found.order.shown[revision])
+    order = found.order
+    link = int(found.order.shown[revision])
     while link:
         event, link = (int(each) for each in order.events[link])
         yield int(found.records.slots[event + EVENT.key])
@@ -57,6 +59,7 @@ def _seen(found: Examined, revision: int) -> Iterator[int]:
 
 def _has_ended_lease(found: Examined, revision: int) -> bool:
     """Whether an answered request that has ended a lease shows the revision."""
-    order, slots = found.order, found.records.slots
+    order = found.order
+    slots = found.records.slots
     operations = order.others[order.first[revision] : order.first[revision + 1]] if found.counts.leases else ()
     return any(slots[slots[each + OPERATION.request] + REQUEST.lease_revoke] for each in operations)

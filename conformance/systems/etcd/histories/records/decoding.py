@@ -78,7 +78,8 @@ class Records:
         frames[0, [CONTENT, INNER, LINK]] = RECORD, self._structs.index(struct) + 1, first
         for blocks in files:
             self.begins.append(int(self._state[USED]) - 1)
-            left, characters = 0, getincrementaldecoder("utf-8")()
+            left = 0
+            characters = getincrementaldecoder("utf-8")()
             for block in blocks:
                 if not block.isascii() or characters.getstate()[0]:
                     _require_utf8(characters, block)
@@ -129,20 +130,26 @@ def _require_utf8(characters: IncrementalDecoder, block: bytes) -> None:
 @compiled
 def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: Texts, frames: Any, state: Any) -> int:
     """Decode one value after the other, each with its name, until the text ends. Returns why it has stopped."""
-    at, depth, used = state[AT], state[DEPTH], state[USED]
+    at = state[AT]
+    depth = state[DEPTH]
+    used = state[USED]
     while True:
         state[AT], state[DEPTH], state[USED] = at, depth, used  # from here it continues
         if used + LARGEST > len(slots):
             return MORE_ROOM
         at = after_space(text, at)
         shape = frames[depth, SHAPE]
-        content, inner, link, is_nullable = frames[depth, CONTENT], frames[depth, INNER], frames[depth, LINK], 0
+        content = frames[depth, CONTENT]
+        inner = frames[depth, INNER]
+        link = frames[depth, LINK]
+        is_nullable = 0
         if shape != STREAM:
             if text[at] == (CLOSE if shape == OBJECT else END):
                 required = fields.required[frames[depth, STRUCT]]
                 if required & ~frames[depth, SEEN]:
                     return UNUSUAL
-                at, depth = at + 1, depth - 1
+                at = at + 1
+                depth = depth - 1
                 continue
             if not frames[depth, IS_FIRST]:
                 if text[at] != COMMA:
@@ -157,15 +164,14 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
             content = ANYTHING
             if field >= 0:
                 slot = field - fields.begins[struct] + 1
-                content, inner, link, is_nullable = (
-                    fields.contents[field],
-                    fields.inner[field],
-                    frames[depth, PLACE] + slot,
-                    fields.nullable[field],
-                )
+                content = fields.contents[field]
+                inner = fields.inner[field]
+                link = frames[depth, PLACE] + slot
+                is_nullable = fields.nullable[field]
                 frames[depth, SEEN] |= 1 << slot
                 frames[depth, EXPECTED] = field + 1
-        byte, outer = text[at], depth
+        byte = text[at]
+        outer = depth
         if byte == QUOTE:
             begin = at + 1
             at, digest = quoted(text, begin)
@@ -184,7 +190,9 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
             if (content != (RECORD if byte == OPEN else LIST) and content != ANYTHING) or depth + 1 == DEEPEST:
                 return UNUSUAL
             depth += 1
-            frames[depth, SHAPE], frames[depth, IS_FIRST], frames[depth, SEEN] = (OBJECT if byte == OPEN else ARRAY), 1, 0
+            frames[depth, SHAPE] = OBJECT if byte == OPEN else ARRAY
+            frames[depth, IS_FIRST] = 1
+            frames[depth, SEEN] = 0
             frames[depth, STRUCT] = 0
             if content == RECORD:
                 slots[link] = used
@@ -194,7 +202,9 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
                 used += fields.sizes[inner]
             elif content == LIST:
                 slots[link] = 0
-                frames[depth, CONTENT], frames[depth, INNER], frames[depth, LINK] = RECORD, inner, link
+                frames[depth, CONTENT] = RECORD
+                frames[depth, INNER] = inner
+                frames[depth, LINK] = link
             else:
                 frames[depth, CONTENT] = ANYTHING
             at += 1
@@ -212,7 +222,8 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
             elif name == TRUE and is_truth:
                 value = 1
             elif name == FALSE and text[at + 4] == 101 and is_truth:
-                value, at = 0, at + 1
+                value = 0
+                at = at + 1
             else:
                 return _failed(at, end)
             at += 4
@@ -243,7 +254,8 @@ def _field(text: Any, at: int, fields: Fields, struct: int, expected: int) -> tu
     if text[at] != QUOTE:
         return -1, at
     at += 1
-    first, last = fields.begins[struct], fields.begins[struct + 1]
+    first = fields.begins[struct]
+    last = fields.begins[struct + 1]
     words = word(text, at), word(text, at + 8), word(text, at + 16)
     for number in range(last - first):
         field = expected + number
@@ -261,7 +273,8 @@ def _integer(text: Any, at: int) -> tuple[int, int, bool]:
     """The place behind an integer, and its value, if it is one that a slot can contain."""
     is_negative = text[at] == MINUS
     at += is_negative
-    first, value = at, 0
+    first = at
+    value = 0
     while ZERO <= text[at] <= NINE:
         value = 10 * value + text[at] - ZERO
         at += 1

@@ -66,7 +66,9 @@ def _fields(struct: type[Struct]) -> Sequence[inspect.Field]:
 def fields_of(*roots: type[Struct]) -> Fields:
     """The fields of these structs, which are the first ones, and of all inside them."""
     structs = [*roots]
-    begins, sizes, required = [0, 0], [0], [0]
+    begins = [0, 0]
+    sizes = [0]
+    required = [0]
     rows: list[tuple[Any, ...]] = []
     for struct in structs:  # to which it adds those inside
         fields = _fields(struct)
@@ -89,7 +91,8 @@ def _content(type_: inspect.Type) -> tuple[int, type[Struct] | None, bool]:
     """What a field of this type contains, the struct inside, and whether it may be null."""
     types = type_.types if isinstance(type_, inspect.UnionType) else (type_,)
     others = [each for each in types if not isinstance(each, inspect.NoneType)]
-    content, inner = _CONTENTS.get(type(others[0]), UNREADABLE), others[0]
+    content = _CONTENTS.get(type(others[0]), UNREADABLE)
+    inner = others[0]
     if isinstance(inner, inspect.ListType):
         inner = inner.item_type
         content = LIST if isinstance(inner, inspect.StructType) else UNREADABLE

@@ -8,9 +8,12 @@ import numpy as np
 
 from kubeproof.conformance.systems.etcd.histories.records.words import compiled, word, zero_bytes_below
 
-_ONES, _HIGH = np.uint64(0x0101010101010101), np.uint64(0x8080808080808080)
+_ONES = np.uint64(0x0101010101010101)
+_HIGH = np.uint64(0x8080808080808080)
 _QUOTES, _BACKSLASHES, _SPACES = (np.uint64(byte * 0x0101010101010101) for byte in b'"\\ ')
-_FACTOR, _HALF, _EMPTY = np.uint64(0x9E3779B97F4A7C15), np.uint64(32), np.uint64(0)
+_FACTOR = np.uint64(0x9E3779B97F4A7C15)
+_HALF = np.uint64(32)
+_EMPTY = np.uint64(0)
 _LOWER_HALF = np.uint64(0xFFFFFFFF)
 _QUOTE, _BACKSLASH, _UNICODE = b'"\\u'
 _ESCAPES, _MEANINGS = (np.frombuffer(each, np.uint8) for each in (b'"\\/bfnrt', b'"\\/\b\f\n\r\t'))
@@ -55,7 +58,8 @@ def with_more_room(texts: Texts, words: int) -> Texts:
 @compiled
 def enter_all(texts: Texts) -> None:
     """Enter all texts in an empty table."""
-    number, last = 1, len(texts.table) - 1
+    number = 1
+    last = len(texts.table) - 1
     while number < texts.used[1]:
         length: Any = np.int64(texts.words[number])
         digest = _EMPTY
@@ -91,7 +95,8 @@ def quoted(text: Any, at: int) -> tuple[int, Any]:
     digest = _EMPTY
     while True:
         part = word(text, at)
-        quotes, backslashes = part ^ _QUOTES, part ^ _BACKSLASHES
+        quotes = part ^ _QUOTES
+        backslashes = part ^ _BACKSLASHES
         ends = ((quotes - _ONES) & ~quotes | (backslashes - _ONES) & ~backslashes | (part - _SPACES) & ~part) & _HIGH
         if ends:
             count = zero_bytes_below(ends)
@@ -124,7 +129,9 @@ def number_of(texts: Texts, text: Any, at: int, length: int, digest: Any) -> int
     place = number + 1
     while length > 0:
         texts.words[place] = word(text, at) & _FIRST_BYTES[min(8, length)]
-        place, at, length = place + 1, at + 8, length - 8
+        place = place + 1
+        at = at + 8
+        length = length - 8
     return number
 
 
@@ -136,7 +143,8 @@ def _is_text(words: Any, number: int, text: Any, at: int, length: int) -> bool:
         number += 1
         if words[number] != word(text, at) & _FIRST_BYTES[min(8, length)]:
             return False
-        at, length = at + 8, length - 8
+        at = at + 8
+        length = length - 8
     return True
 
 
@@ -148,7 +156,8 @@ def unescaped(text: Any, at: int, plain: Any) -> tuple[int, int]:
         byte = text[at]
         if byte != _BACKSLASH:
             plain[length] = byte
-            at, length = at + 1, length + 1
+            at = at + 1
+            length = length + 1
             continue
         byte = text[at + 1]
         if byte == _UNICODE:

@@ -150,10 +150,8 @@ class ApiChecker(ComparingChecker):
         version = self._version(request)
         if version is None or is_exact(list_options(request.query, target.kind.strategy)):
             return answer
-        wanted, seen = (
-            int(request.query["resourceVersion"]),
-            self._comparison.newest(str(at(recorded, "metadata", "resourceVersion"))),
-        )
+        wanted = int(request.query["resourceVersion"])
+        seen = self._comparison.newest(str(at(recorded, "metadata", "resourceVersion")))
         if max(wanted, 1) <= seen < version.least:
             limit = request.query.get("limit", "0") if wanted else "0"
             old = {"resourceVersion": str(seen), "resourceVersionMatch": "Exact", "limit": limit}
@@ -164,7 +162,8 @@ class ApiChecker(ComparingChecker):
 
     def _version(self, request: Request) -> VersionBetween | None:
         """Any version that is not older than the wanted one: caches of real servers do not always have the newest one."""
-        wanted, target = request.query.get("resourceVersion"), self._server.api.directory.target(request.path)
+        wanted = request.query.get("resourceVersion")
+        target = self._server.api.directory.target(request.path)
         if not wanted or target is None:
             return None
         changed_at = self._server.api.caches.of(target.key).changed_at

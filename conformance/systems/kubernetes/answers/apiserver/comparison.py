@@ -122,8 +122,10 @@ class Comparison:
 
     def _may_be_same_version(self, expected: VersionBetween, seen: re.Match[str]) -> bool:
         """Whether one of the versions has the same place among all others."""
-        place, newest = 2 * int(seen[1]) + 1, 2 * int(expected) + 1
-        begin, end = bisect_left(self._versions, (place,)), bisect_left(self._versions, (place + 1,))
+        place = 2 * int(seen[1]) + 1
+        newest = 2 * int(expected) + 1
+        begin = bisect_left(self._versions, (place,))
+        end = bisect_left(self._versions, (place + 1,))
         before = self._versions[begin - 1][1] if begin else 0
         after = self._versions[end][1] if end < len(self._versions) else newest
         return bool(seen[2]) and max(2 * expected.least + 1, before) <= min(newest, after)

@@ -38,7 +38,8 @@ def remark(line: bytes) -> str:
     """Other versions have other fields and defaults, so that a difference need not be a mistake."""
     from kubeproof.impl.apiserver.discovery import VERSION
 
-    recorded, minor = str(_header(line).kubernetes or ""), f"v{VERSION['major']}.{VERSION['minor']}"
+    recorded = str(_header(line).kubernetes or "")
+    minor = f"v{VERSION['major']}.{VERSION['minor']}"
     if not recorded or f"{recorded}.".startswith(f"{minor}."):
         return ""
     return f"the responses are those of Kubernetes {shortened(recorded)}, the reference gives those of {minor}"

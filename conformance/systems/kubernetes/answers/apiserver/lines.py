@@ -29,7 +29,9 @@ class LineReader(Generic[AnyHeader]):
         number, line, self._blocks = first_line(blocks)
         found = LineDecoder[AnyHeader](path, header).decode_line(line, number)
         assert found is not None
-        self._path, self._expected, self.header = path, found.requests, found
+        self._path = path
+        self._expected = found.requests
+        self.header = found
         self._lines = LineDecoder[Any](path, type_, number + 1)
 
     def blocks(self) -> Iterator[tuple[int, Sequence[Any]]]:

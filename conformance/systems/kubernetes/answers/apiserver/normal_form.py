@@ -57,7 +57,8 @@ def _meta_kind(value: Object) -> str:
 
     Users may give their kinds the same names, and their schemas a property `kind`.
     """
-    kind, version = value.get("kind"), str(value.get("apiVersion", "v1"))
+    kind = value.get("kind")
+    version = str(value.get("apiVersion", "v1"))
     is_own = version == "v1" or version.startswith(("meta.k8s.io/", "apidiscovery.k8s.io/"))
     return kind if is_own and isinstance(kind, str) and value.keys() >= PARTS.get(kind, set()) else ""
 

@@ -86,7 +86,8 @@ class BrokenRule(Rejected):
 
     def __init__(self, rule: str, line: int, sentence: str, lag_s: float) -> None:
         super().__init__(rule, sentence)
-        self._line, self._lag_s = line, lag_s
+        self._line = line
+        self._lag_s = lag_s
 
     @property
     def message(self) -> str:
@@ -107,7 +108,8 @@ class RunChecker(ComparingChecker):
         self._time = options.time
         self._is_of_earlier_release = not options.admin_token_sha256
         access = Access(options.authorization, options.admin_token_sha256)
-        self._lag_s, self._monitor = lag_s, Monitor(Checker(rules_with(BODIES)), History(skew_s=SKEW_S))
+        self._lag_s = lag_s
+        self._monitor = Monitor(Checker(rules_with(BODIES)), History(skew_s=SKEW_S))
         self._server = ReportingServer(lambda: self._time, Random(options.seed), self._monitor.add, access=access)
         self._monitor.checked.clear()  # The objects that every cluster has are not in the Run.
         self._requests: dict[int, tuple[int, messages.Request]] = {}
@@ -162,7 +164,8 @@ class RunChecker(ComparingChecker):
             raise BrokenRule(rule, line, self._monitor.violations.pop(rule), self._lag_s)
 
     def _send(self, line: int, event: Request) -> None:
-        sent, history = event.args, self._monitor.history
+        sent = event.args
+        history = self._monitor.history
         self._time = sent.time
         try:
             history.now = seconds(sent.time)
@@ -241,7 +244,8 @@ class RunChecker(ComparingChecker):
 
     def _compare_event(self, line: int, event: WatchEvent) -> None:
         seen = event.args
-        watch, waiting = self._watches.get(seen.number), self._shown.setdefault(seen.number, [])
+        watch = self._watches.get(seen.number)
+        waiting = self._shown.setdefault(seen.number, [])
         if watch is None:
             raise CannotBeJudged(f"args.number: expected the request of a watch, got {seen.number}")
         if not waiting:

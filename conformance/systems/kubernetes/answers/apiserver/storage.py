@@ -201,7 +201,8 @@ class StorageChecker(ComparingChecker):
         """
         if {nearest.get("error"), step.answer.get("error")} - {None, *OF_OBJECTS}:
             return []
-        expected, seen = _shown(nearest), _shown(step.answer)
+        expected = _shown(nearest)
+        seen = _shown(step.answer)
         name = next((name for name in (*expected, *seen) if expected.get(name) != seen.get(name)), None)
         key = step.request.key.strip("/")
         changes = [
@@ -348,7 +349,8 @@ class StorageChecker(ComparingChecker):
 
 def _selected(key: str, event: Answer, options: ListOptions, shown: dict[str, Answer]) -> Iterator[Answer]:
     """The event as a watch with selectors shows it. An object that is selected no more is deleted, in its last selected state."""
-    value, before = event["object"], shown.pop(key, None)
+    value = event["object"]
+    before = shown.pop(key, None)
     if event["type"] != "DELETED" and options.selects(_object(value), fields_of):
         shown[key] = value
         yield {"type": "ADDED" if before is None else "MODIFIED", "object": value}

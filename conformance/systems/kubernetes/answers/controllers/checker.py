@@ -77,7 +77,8 @@ class ControllersChecker(ComparingChecker):
     def __init__(self, header: ControllersHeader) -> None:
         super().__init__(SAME_AT_REST, "no step has a converged object, a write, or a request to a listed kind")
         self._header = header
-        self._cluster, self._names = Cluster(), Names()
+        self._cluster = Cluster()
+        self._names = Names()
         self._roles = {*map(uid, self._list("ClusterRole"))}
         """Those that every API server has."""
         self._user = User(self._cluster, self._names, header.namespaces[0], new_cloud(NODES) if header.cloud else None)
@@ -106,7 +107,8 @@ class ControllersChecker(ComparingChecker):
             raise Difference(line, step.number, "", "", "a converged state", Described(str(problem))) from None
         except (KeyError, TypeError, AttributeError) as error:
             raise CannotBeJudged(f"do: expected steps that can be taken: {error!r}") from None
-        sent, self._cluster.writes = self._cluster.writes, []
+        sent = self._cluster.writes
+        self._cluster.writes = []
         objects = self._objects()
         state = self._names.rest(step.number, objects)
         for difference in self._differences(line, step, answers, state, self._names.whole(objects)):
@@ -165,8 +167,10 @@ class ControllersChecker(ComparingChecker):
     def _changes(self, line: int, step: Step, sent: Iterable[Write]) -> Iterator[Difference]:
         """Differences in what controllers have created and deleted, and in which order."""
         varies = {varying(each) for fact in step.facts for each in fact.line.varies}
-        changes, orders = made(sent, self._names), recorded(step.facts)
-        expected, seen = Counter(changes), sum(orders.values(), Counter[Change]())
+        changes = made(sent, self._names)
+        orders = recorded(step.facts)
+        expected = Counter(changes)
+        seen = sum(orders.values(), Counter[Change]())
         for change in sorted({*expected, *seen}):
             if expected[change] != seen[change] and str(change) not in varies:
                 times = [Described(f"{count[change]} times") for count in (expected, seen)]

@@ -62,7 +62,9 @@ class Machine:
     """A node. Its containers go on when the kubelet stops."""
 
     def __init__(self, name: str, number: int, turns: Turns) -> None:
-        self.name, self.number, self.turns = name, number, turns
+        self.name = name
+        self.number = number
+        self.turns = turns
         self.containers: dict[str, Containers] = {}
         """By the uid of their pod."""
         self.removed: set[str] = set()
@@ -113,7 +115,8 @@ def _run_pod(machine: Machine, view: View, start: float | None, key: Key, now: f
     pod = view.get(PODS, key)
     if pod is None:
         return None
-    uid, image = pod["metadata"]["uid"], pod["spec"]["containers"][0]["image"].partition(":")[0]
+    uid = pod["metadata"]["uid"]
+    image = pod["spec"]["containers"][0]["image"].partition(":")[0]
     containers = machine.containers.get(uid)
     if "deletionTimestamp" in pod["metadata"]:
         if image == "stays" and uid not in machine.removed:

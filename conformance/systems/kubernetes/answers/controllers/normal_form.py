@@ -35,7 +35,8 @@ def clean(value: Any) -> Any:
 
 
 def _metadata(kind: str, value: Object) -> Object:
-    labels, annotations = value.get("labels") or {}, value.get("annotations") or {}
+    labels = value.get("labels") or {}
+    annotations = value.get("annotations") or {}
     owners = [
         {name: each for name, each in owner.items() if name != "apiVersion"} for owner in value.get("ownerReferences") or ()
     ]
@@ -80,7 +81,8 @@ def _images(spec: Object) -> list[str]:
 
 
 def _pod(value: Object) -> Object:
-    spec, shown = value["spec"], _with_conditions(value)["status"]
+    spec = value["spec"]
+    shown = _with_conditions(value)["status"]
     volumes = [
         each["persistentVolumeClaim"]["claimName"] for each in spec.get("volumes") or () if "persistentVolumeClaim" in each
     ]

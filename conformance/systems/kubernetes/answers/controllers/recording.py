@@ -93,13 +93,16 @@ class StepReader:
 
     def blocks(self) -> Iterator[tuple[int, Sequence[Step]]]:
         """The number of a step's first line, and the step. Raises InvalidInput if steps are missing."""
-        first, step, count = 0, None, 0
+        first = 0
+        step = None
+        count = 0
         for number, line in self._numbered():
             if line.do is not UNSET:
                 if step:
                     yield first, [step]
                 count += 1
-                first, step = number, Step(count, line.do, line.seconds, [])
+                first = number
+                step = Step(count, line.do, line.seconds, [])
             if step is None or line.step != step.number:
                 raise InvalidInput(self._path, number, f"step: expected {count or 'a line with do'}, got {line.step}")
             step.facts.append(Fact(number, line))

@@ -37,7 +37,10 @@ class User:
     """Performs steps. Names in a step are those of the last rest."""
 
     def __init__(self, cluster: Cluster, names: Names, namespace: str, cloud: Cloud | None) -> None:
-        self._cluster, self._names, self._namespace, self.cloud = cluster, names, namespace, cloud
+        self._cluster = cluster
+        self._names = names
+        self._namespace = namespace
+        self.cloud = cloud
         self._machines: dict[str, Machine] = {}
         self._turns = Turns()
 

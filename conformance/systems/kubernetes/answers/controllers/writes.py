@@ -38,7 +38,9 @@ def made(writes: Iterable[Write], names: Names) -> list[Change]:
     found: list[Change] = []
     generated: dict[str, str] = {}
     for _, (*_, write) in groupby(writes, lambda write: (id(write.request), write.kind)):  # a deletion may be two writes
-        request, kind, actual = write.request, write.value["kind"], name(write.value)
+        request = write.request
+        kind = write.value["kind"]
+        actual = name(write.value)
         if not request.headers.get("user-agent", "").startswith(MANAGERS) or write.kind not in RECORDED:
             continue
         if request.method == "POST" and request.path.endswith(f"/{write.kind}"):

@@ -48,7 +48,8 @@ def _guess_zone(logs: Sequence[Log]) -> None:
     unknown = [entry for log in logs for entry in log.entries if not entry.has_zone]
     if not known or not unknown:
         return
-    first, last = min(known), max(known)
+    first = min(known)
+    last = max(known)
     choices = [[entry.time for entry in unknown]]
     for ahead_s in {zone.ahead_s or 0 for log in logs for zone in log.zones}:
         choices.insert(0, [entry.time + (entry.ahead_s or 0) - ahead_s for entry in unknown])

@@ -87,7 +87,8 @@ def _beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
     waiting: set[tuple[str, str]] = set()
     latest: dict[str, Belief] = {}
     for entry in entries:
-        key, first = (entry.pid, entry.other), first_of.setdefault(entry.pid, entry)
+        key = (entry.pid, entry.other)
+        first = first_of.setdefault(entry.pid, entry)
         if entry.kind is Kind.ATTEMPTS:
             waiting.add(key)
             for belief in held.values():

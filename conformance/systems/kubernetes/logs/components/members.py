@@ -104,7 +104,8 @@ def _processes(log: Log) -> Iterator[Process]:
                 process = current[member] = Process(member, [], name=name)
                 yield process
             process.entries += [*waiting, entry]
-            waiting, name = [], ""
+            waiting = []
+            name = ""
 
 
 def _is_before_start(entries: Sequence[Entry], index: int) -> bool:
@@ -152,7 +153,8 @@ def _assign_configurations(processes: Sequence[Process]) -> None:
 
 
 def _connected(member: str, peers: Sequence[tuple[str, str]]) -> set[str]:
-    group, pairs = {member}, set(peers)
+    group = {member}
+    pairs = set(peers)
     while more := {each for pair in pairs if group & set(pair) for each in pair} - group:
         group |= more
     return group

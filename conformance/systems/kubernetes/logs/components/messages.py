@@ -79,7 +79,9 @@ def _quote(kind: Kind, keyword: str, expression: str = "", hint: str = "") -> Pa
 # Every repetition that may fail has a bound. Otherwise a long line would take quadratic time.
 _GAP = ".{0,1000}"
 _ID = "[0-9a-f]{1,16}"
-_MEMBER, _OTHER, _TERM = rf"\b(?P<member>{_ID})", f"(?P<other>{_ID})", r"(?P<term>\d{1,20})"
+_MEMBER = rf"\b(?P<member>{_ID})"
+_OTHER = f"(?P<other>{_ID})"
+_TERM = r"(?P<term>\d{1,20})"
 _LEASE = r"""(?:\.\.\.)?"?(?:.{0,1000}?\block[\\"]{0,2}[=:] ?[\\"]{0,2}| {1,2})(?P<other>[\w.-]{1,63}/[\w.:-]{0,252}\w)"""
 _NODE = r"Node at (?P<member>\S{1,255})"
 _ENTERS = rf"entering (?P<other>(?i:follower|candidate|leader)) state(?:{_GAP}term[= ]{_TERM})?"

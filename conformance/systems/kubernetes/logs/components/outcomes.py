@@ -7,8 +7,12 @@ from dataclasses import dataclass, field
 from kubeproof.conformance.run.format import Violation
 from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
 
-ELECTION_SAFETY, ONE_VOTE, MONOTONE_TERM, DURABLE = "election_safety", "one_vote_per_term", "monotone_term", "durable_state"
-UP_TO_DATE, SAME_HASH = "vote_up_to_date", "same_hash"
+ELECTION_SAFETY = "election_safety"
+ONE_VOTE = "one_vote_per_term"
+MONOTONE_TERM = "monotone_term"
+DURABLE = "durable_state"
+UP_TO_DATE = "vote_up_to_date"
+SAME_HASH = "same_hash"
 
 
 @dataclass(slots=True)

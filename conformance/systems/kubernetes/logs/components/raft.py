@@ -100,7 +100,8 @@ def _check_terms(name: str, processes: Sequence[Process], outcomes: Outcomes) ->
                     _report_term(name, entry, stored if entry.kind is Kind.START else last, outcomes)
                     stored = None
             # etcd logs a term before it stores it. By the time that it knows the leader, it has had a message of that term.
-            last, stored = entry, entry if entry.kind in (Kind.START, Kind.KNOWS) else stored
+            last = entry
+            stored = entry if entry.kind in (Kind.START, Kind.KNOWS) else stored
 
 
 def _report_term(name: str, entry: Entry, had: Entry | None, outcomes: Outcomes) -> None:
@@ -113,7 +114,8 @@ def _report_term(name: str, entry: Entry, had: Entry | None, outcomes: Outcomes)
 
 
 def _check_votes(cluster: Cluster, member: str, outcomes: Outcomes) -> None:
-    name, votes = cluster.name(member), dict[int, tuple[str, Entry]]()
+    name = cluster.name(member)
+    votes = dict[int, tuple[str, Entry]]()
     for process in cluster.members[member]:
         unsent: set[int] = set()
         for entry in process.entries:
@@ -124,7 +126,8 @@ def _check_votes(cluster: Cluster, member: str, outcomes: Outcomes) -> None:
                 continue
             outcomes.checked.add(ONE_VOTE)
             vote = member if is_candidate else entry.other, entry
-            first, unsent = votes.setdefault(entry.term, vote), {entry.term}
+            first = votes.setdefault(entry.term, vote)
+            unsent = {entry.term}
             if first[0] != vote[0]:
                 both = [(each, f"{name} votes for {cluster.name(candidate)}") for candidate, each in (first, vote)]
                 reason = f"{name} votes for {cluster.name(first[0])} and for {cluster.name(vote[0])} in term {entry.term}"

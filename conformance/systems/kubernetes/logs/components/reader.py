@@ -156,7 +156,8 @@ def _has_ordinary_line(chunk: bytes) -> bool:
 
 
 def _make_entry(log: Log, line: int, found: Found, time: Time, pid: str) -> Entry:
-    pattern, groups = found.pattern, found.groups
+    pattern = found.pattern
+    groups = found.groups
     term = groups.get("term")
     other = groups.get("other") or ""
     hint = pattern.hint

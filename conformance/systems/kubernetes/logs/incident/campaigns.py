@@ -106,7 +106,8 @@ def _is_held(latest: Entry | None) -> bool:
 def _draw_errors(
     name: str, lease: str, run: Sequence[Entry], beliefs: Sequence[Belief], timeline: Timeline, *, is_held: bool
 ) -> None:
-    first, last = run[0], run[-1]
+    first = run[0]
+    last = run[-1]
     what = f"Lease {short_lease(lease)}" if lease else "its Lease"
     # The log may start while the process is leader, which only its later failure to renew tells.
     is_held |= any(each.first.log is first.log and each.first.time <= first.time <= each.last.time for each in beliefs)

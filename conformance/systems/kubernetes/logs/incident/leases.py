@@ -22,10 +22,14 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
 
     If the Lease `is_audited`, the audit log tells better who has acquired it.
     """
-    lease, late = short_lease(beliefs[0].lease), dict(overlaps(beliefs))
+    lease = short_lease(beliefs[0].lease)
+    late = dict(overlaps(beliefs))
     for index, belief in enumerate(beliefs):
-        name, first, last = belief.name, belief.first, belief.last
-        previous, next_ = beliefs[index - 1] if index else None, beliefs[index + 1] if index + 1 < len(beliefs) else None
+        name = belief.name
+        first = belief.first
+        last = belief.last
+        previous = beliefs[index - 1] if index else None
+        next_ = beliefs[index + 1] if index + 1 < len(beliefs) else None
         what = f"{name} acquires Lease {lease}" + (f" from {previous.name}" if previous and previous.name != name else "")
         if previous is not None and previous.is_given_up and previous.last.time < first.time:
             gap = f"at least {lasting(first.time - previous.last.time)} without a leader"
@@ -60,7 +64,8 @@ def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[
     lease = short_lease(tenures[0].lease)
     for previous, tenure in pairwise([None, *[each for each in tenures if each.holder]]):
         assert tenure is not None
-        name, first = _lane(tenure.holder, lease), tenure.first
+        name = _lane(tenure.holder, lease)
+        first = tenure.first
         what = f"{name} holds Lease {lease}"
         if previous is not None:
             gap = f"{lasting(max(0.0, first.time - previous.last.time))} without a renewal"
@@ -72,7 +77,8 @@ def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[
 
 def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
     """Mark the writes of a former leader. The first one gets a sentence, with their number."""
-    lease, lines = short_lease(unfenced.lease), sorted(unfenced.writes)
+    lease = short_lease(unfenced.lease)
+    lines = sorted(unfenced.writes)
     name = _lane(unfenced.identity, lease) if _UUID.search(unfenced.identity) else unfenced.process
     began = [each.first.time for each in tenures if each.holder == unfenced.holder and each.first.time <= lines[0].time]
     holder = _host(unfenced.holder)

@@ -50,7 +50,8 @@ def _draw_losses(cluster: Cluster, entries: Entries, timeline: Timeline) -> None
 
 
 def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:
-    name, has_stopped = cluster.name(member), None
+    name = cluster.name(member)
+    has_stopped = None
     for process in cluster.members[member]:
         for entry in process.entries:
             if entry.kind is Kind.START and has_stopped is not None:
@@ -70,7 +71,8 @@ def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:
 def _draw_election(
     cluster: Cluster, previous: Witness | None, cut_off: Entry | None, witness: Witness, before: Entries, timeline: Timeline
 ) -> None:
-    name, what = cluster.name(witness.leader), f"{cluster.name(witness.leader)} becomes leader of term {witness.term}"
+    name = cluster.name(witness.leader)
+    what = f"{cluster.name(witness.leader)} becomes leader of term {witness.term}"
     lost = cut_off or (_last_loss(previous, witness, before) if previous is not None else None)
     if previous is not None and previous.leader != witness.leader:
         what += f" instead of {cluster.name(previous.leader)}"
@@ -97,7 +99,9 @@ def _last_loss(previous: Witness, witness: Witness, before: Entries) -> Entry | 
 
 def _draw_term(cluster: Cluster, witness: Witness, next_: Witness | None, after: Entries, timeline: Timeline) -> Entry | None:
     """Returns the line from which on its leader was unreachable, if the term has ended so."""
-    name, begin, place = cluster.name(witness.leader), witness.entry.time, (witness.entry.log.path, witness.entry.line)
+    name = cluster.name(witness.leader)
+    begin = witness.entry.time
+    place = (witness.entry.log.path, witness.entry.line)
     own = next((entry for member, entry in after if member == witness.leader and _ends_term(entry, witness)), None)
     end = min(own.time if own else inf, next_.entry.time if next_ else inf)
     cut_off = None

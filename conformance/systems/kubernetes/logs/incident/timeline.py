@@ -65,7 +65,8 @@ class Timeline:
 
     def as_json(self) -> dict[str, Any]:
         """The field `incident` of a result."""
-        lanes, marks = [], []
+        lanes = []
+        marks = []
         times = [each.time if isinstance(each, Mark) else each.end for items in self._lanes.values() for each in items]
         last = max(filter(isfinite, times), default=0.0)
         for name, items in sorted(self._lanes.items(), key=lambda lane: (lane[0].startswith("no "), lane[0])):

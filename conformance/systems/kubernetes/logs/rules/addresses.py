@@ -23,7 +23,8 @@ class Addresses(Rule):
     def changed(self, version: Version, _known: Version | None) -> None:
         if not isinstance(version.object, Service):
             return
-        spec, ledger = version.object.spec, self._ledger
+        spec = version.object.spec
+        ledger = self._ledger
         addresses = {each: 1 for each in (spec.cluster_ip, *(spec.cluster_ips or ())) if each not in ("", "None")}
         claim = ledger.claims.get(version.life)
         if claim is not None and claim.amounts == addresses:

@@ -12,7 +12,8 @@ from kubeproof.conformance.systems.kubernetes.logs.objects import Pod
 from kubeproof.conformance.systems.kubernetes.logs.properties import always
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
-ONCE, EXISTING = "bind_once", "bind_to_existing_node"
+ONCE = "bind_once"
+EXISTING = "bind_to_existing_node"
 
 
 class Bindings(Rule):
@@ -24,10 +25,12 @@ class Bindings(Rule):
         """By name and uid, the bindings of pods of which the logs have no version."""
 
     def changed(self, version: Version, known: Version | None) -> None:
-        pod, life = version.object, version.life
+        pod = version.object
+        life = version.life
         if type(pod) is not Pod or known is None or type(known.object) is not Pod:
             return
-        was, node = known.object.spec.node_name, pod.spec.node_name
+        was = known.object.spec.node_name
+        node = pod.spec.node_name
         if was:
             self.checked(ONCE)
             if node != was:
@@ -43,7 +46,8 @@ class Bindings(Rule):
     def responded(self, outcome: Outcome, window: Window) -> None:
         if outcome.result != facts.BOUND:
             return
-        request, name = outcome.request, outcome.name
+        request = outcome.request
+        name = outcome.name
         node = self.history.latest["nodes"].get(f"/{outcome.node}")
         if node is None or node.life.is_retired or node.at > window.first:
             self._check_deleted_node(outcome, window)
@@ -79,16 +83,20 @@ class Bindings(Rule):
 
     def _check_after(self, version: Version, binding: Outcome, window: Window) -> None:
         """A version has the node of the binding, unless it may have ended before that."""
-        node, request = node_of(version), binding.request
+        node = node_of(version)
+        request = binding.request
         if node is None:
             return
         self.checked(ONCE)
         if node == binding.node:
             return
         if node:
-            property_, state, is_certain = ONCE, f"is on {node}", always
+            property_ = ONCE
+            state = f"is on {node}"
+            is_certain = always
         else:
-            property_, state = "watch_reliable" if version.streams else "acknowledged_write_is_kept", "is on no node afterwards"
+            property_ = "watch_reliable" if version.streams else "acknowledged_write_is_kept"
+            state = "is on no node afterwards"
             if version.change == facts.DELETED:
                 is_certain = always
             elif version.read is not None and self.clocks.precedes(request, version.read):

@@ -39,7 +39,8 @@ class Capacity(Rule):
             allocatable |= most(allocatable, amounts(new.status.allocatable))
 
     def _take_pod(self, version: Version, new: Pod, old: Object | None) -> None:
-        life, node = version.life, new.spec.node_name
+        life = version.life
+        node = new.spec.node_name
         if new.status.phase in TERMINAL:
             self.retired(life)
         elif life in self._nodes:
@@ -66,11 +67,13 @@ class Capacity(Rule):
 
     def _check(self, version: Version, node: str, requests: Amounts) -> None:
         self.checked(ID)
-        ledger, limits = self._ledgers[node], self._allocatable[node]
+        ledger = self._ledgers[node]
+        limits = self._allocatable[node]
         if not requests.keys() <= limits.keys():
             self._check_unlisted(version, self.history.latest["nodes"].get(f"/{node}"), requests, limits)
         for resource in ledger.exceeded(requests, limits):
-            total, proven = ledger.totals[resource], ledger.proven(self.history, resource, version.at)
+            total = ledger.totals[resource]
+            proven = ledger.proven(self.history, resource, version.at)
             self.findings.suspected(
                 ID,
                 f"pod {version.life.name} overcommits {node}: "

@@ -85,7 +85,8 @@ class Controllers(of_logs.Rule):
             yield
 
     def changed(self, version: Version, _known: Version | None) -> None:
-        life, write = version.life, version.write
+        life = version.life
+        write = version.write
         if write is not None:
             if life.name in COMPONENT_LEASES:
                 self._announce_later(Renewed(life.name, write.began))
@@ -167,7 +168,8 @@ class Controllers(of_logs.Rule):
 
     def _has_former_leader(self, suspect: Suspect) -> bool:
         """Whether a former leader has made a write, or has confused its successor."""
-        time, margin = suspect.time, suspect.lag_s + CLOCKS_DIFFER_S
+        time = suspect.time
+        margin = suspect.lag_s + CLOCKS_DIFFER_S
         component = SCHEDULER if suspect.actor == SCHEDULER else "controller-manager"
         if any(each.name.endswith(component) and abs(time - each.ended) <= margin + RENEW_DEADLINE_S for each in self._rejected):
             return True
@@ -189,7 +191,8 @@ class Controllers(of_logs.Rule):
         if not self.history.has_lost_nothing():
             return "the store has lost writes"
         if tally.skipped:
-            why, count = tally.skipped.most_common(1)[0][0], tally.skipped.total()
+            why = tally.skipped.most_common(1)[0][0]
+            count = tally.skipped.total()
             return f"{count:,} {'write' if count == 1 else 'writes'} could not be checked: {why}"
         if self.history.count < 2:
             return TOO_FEW_VERSIONS

@@ -15,7 +15,8 @@ from kubeproof.conformance.systems.kubernetes.logs.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.objects import Metadata, Pod, decode_document
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
-EFFECT, GENERATION = "write_takes_effect", "generation_counts_changes"
+EFFECT = "write_takes_effect"
+GENERATION = "generation_counts_changes"
 POLICIES = "mutatingadmissionpolicies"
 WORKLOADS = frozenset({"deployments", "replicasets", "statefulsets", "replicationcontrollers"})
 COUNTED = WORKLOADS | {"daemonsets", "jobs", "cronjobs", "pods", "poddisruptionbudgets", "ingresses", "networkpolicies"}

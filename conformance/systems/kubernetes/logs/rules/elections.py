@@ -26,7 +26,8 @@ class Elections(Rule):
         if new is None or not version.exists:
             return
         life = version.life
-        begin, self._moments[life] = self._moments.get(life), self.clocks.moment(version.write)
+        begin = self._moments.get(life)
+        self._moments[life] = self.clocks.moment(version.write)
         holder = new.holder_identity or ""
         self._note_tenure(version, new, holder)
         if known is None or begin is None or (old := election_in(known)) is None:
@@ -46,7 +47,8 @@ class Elections(Rule):
         time = version.write.ended if version.write else seconds_between(time_text(0), spec.renew_time or "")
         if time is None or lease in self.processes.without_bodies:
             return
-        line, tenure = Line(time, version.place), self._tenures.get(lease)
+        line = Line(time, version.place)
+        tenure = self._tenures.get(lease)
         if tenure is not None and tenure.holder == holder:
             tenure.last = line
         else:
@@ -54,7 +56,8 @@ class Elections(Rule):
             self.tenures.append(self._tenures[lease])
 
     def _check_transitions(self, version: Version, new: LeaseSpec, known: Version, old: LeaseSpec, is_direct: bool) -> None:
-        was, now = old.holder_identity, new.holder_identity
+        was = old.holder_identity
+        now = new.holder_identity
         if old.lease_transitions is None or new.lease_transitions is None:
             return
         counted = new.lease_transitions - old.lease_transitions
@@ -62,7 +65,8 @@ class Elections(Rule):
         if not now:
             return  # a release writes the count that its process remembers, and release_only_own tells if that is the holder
         # One who takes a released Lease may have been its last holder.
-        least, most = int(bool(was) and was != now), int(was != now)
+        least = int(bool(was) and was != now)
+        most = int(was != now)
         if counted < least or (is_direct and counted > most):
             self.violated(
                 "lease_transitions_counted",
@@ -74,7 +78,8 @@ class Elections(Rule):
             )
 
     def _check_release(self, version: Version, known: Version, holder: str) -> None:
-        name, write = version.life.name, version.write
+        name = version.life.name
+        write = version.write
         if write is None or not write.actor or holder not in self.processes.holders.get(name, ()):
             return
         role = self.processes.role(write.actor, name)
@@ -92,7 +97,8 @@ class Elections(Rule):
 
     def _check_takeover(self, version: Version, new: LeaseSpec, known: Version, old: LeaseSpec, begin: Moment) -> None:
         """Each candidate measures the time since it observed the last renewal, which is later than the time in that renewal."""
-        seconds, passed = old.lease_duration_seconds or 0, seconds_between(old.renew_time or "", new.renew_time or "")
+        seconds = old.lease_duration_seconds or 0
+        passed = seconds_between(old.renew_time or "", new.renew_time or "")
         self.checked("lease_takeover_after_expiry")
         if not old.holder_identity:
             return

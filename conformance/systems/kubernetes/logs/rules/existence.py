@@ -31,9 +31,11 @@ class Absences(Rule):
 
     def refute(self, life: Life, absence: Absence) -> None:
         """Report a line by which the object has outlasted its absence."""
-        read, request = life.read, absence.request
+        read = life.read
+        request = absence.request
         if absence.by is not None and life.until >= absence.by:
-            proof, is_later = (life.place, f"it exists up to resourceVersion {life.until} at least"), absence.is_certain
+            proof = (life.place, f"it exists up to resourceVersion {life.until} at least")
+            is_later = absence.is_certain
         elif read is not None and request is not None and self.clocks.precedes(request, read):
             proof = read.place, f"the {read.verb} that started at {time_text(read.began)} finds it"
 
@@ -75,7 +77,8 @@ class Existence(Absences):
                 self._check_removal(outcome, window, own)
 
     def _check_precondition(self, outcome: Outcome, window: Window) -> None:
-        request, versions = outcome.request, self.history.versions(outcome.resource, outcome.name, window.first)
+        request = outcome.request
+        versions = self.history.versions(outcome.resource, outcome.name, window.first)
         if not versions or (had := versions[0]).at > window.first or not had.exists:
             return
         self.checked("cas_no_lost_update")
@@ -100,7 +103,8 @@ class Existence(Absences):
 
     def _check_deleting(self, version: Version, window: Window) -> None:
         """After an accepted eviction or deletion, an object has a deletionTimestamp as long as it exists."""
-        request, read = window.request, version.read
+        request = window.request
+        read = version.read
         if not version.exists or version.object is None or version.object.metadata.deletion_timestamp:
             return
         if read is not None and self.clocks.precedes(request, read):
@@ -133,16 +137,19 @@ class Existence(Absences):
         """The history has all versions of the object in the time of an accepted request."""
         request = outcome.request
         self.checked(KEPT)
-        property_, problem = KEPT, ""
+        property_ = KEPT
+        problem = ""
         present = [each for each in own if each.change != facts.DELETED]
         if request.verb == "create" and not outcome.subresource:
             problem = "" if any(each.change & facts.ADDED and each.at > window.first for each in own) else "it is not created"
         elif not present and request.verb != "deletecollection":
             problem = f"no object with uid {outcome.uid} exists" if outcome.uid else "it does not exist"
         elif request.expected_uid and all(each.life.uid not in ("", request.expected_uid) for each in present):
-            property_, problem = "delete_hits_uid", f"it never has the uid {request.expected_uid} that was sent"
+            property_ = "delete_hits_uid"
+            problem = f"it never has the uid {request.expected_uid} that was sent"
         elif request.expected and all(each.at != request.expected for each in present):
-            property_, problem = "cas_no_lost_update", f"it never has the resourceVersion {request.expected} that was sent"
+            property_ = "cas_no_lost_update"
+            problem = f"it never has the resourceVersion {request.expected} that was sent"
         if problem:
             verb = outcome.subresource if request.verb == "create" and outcome.subresource else request.verb
             self.violated(
@@ -154,7 +161,8 @@ class Existence(Absences):
             )
 
     def _check_removal(self, outcome: Outcome, window: Window, own: list[Version]) -> None:
-        request, what = outcome.request, described(outcome.resource, outcome.name)
+        request = outcome.request
+        what = described(outcome.resource, outcome.name)
         if request.expected_uid and outcome.uid:
             self.checked("delete_hits_uid")
             if request.expected_uid != outcome.uid:

@@ -72,7 +72,8 @@ class UsersInvariant(Rule):
     def _evaluate(self, at: int, place: int, what: str, only: Sequence[Any] | None = None) -> None:
         if self._reduced and only is None:
             return
-        name, coverage = self._invariant.name, self.history.coverage
+        name = self._invariant.name
+        coverage = self.history.coverage
         is_known = only is not None or all(self.history.knows_all(each, at, at) for each in self._objects)
         if not is_known and all(coverage.has_all(each) for each in self._objects):
             return  # the watches have not begun yet, or have ended
@@ -80,7 +81,8 @@ class UsersInvariant(Rule):
         if self._invariant.is_eventual:
             return
         self.checked(name)
-        was_true, self._is_true = self._is_true, self._holds(only)
+        was_true = self._is_true
+        self._is_true = self._holds(only)
         if self._is_true or not (was_true or only):
             return
         if is_known:

@@ -49,7 +49,8 @@ class Candidates(Rule):
 
     def note_unfenced(self, write: Request, what: str, lease: str, holder: str, tenure: int | None) -> None:
         """A process has written while another one held its Lease. `tenure` tells the tenures of that one apart."""
-        key, role = (self.processes.actors[write.actor].process, lease, holder), self.processes.role(write.actor, lease)
+        key = (self.processes.actors[write.actor].process, lease, holder)
+        role = self.processes.role(write.actor, lease)
         self.unfenced.setdefault((key, tenure), Unfenced(*key, min(role.identities if role else (), default=""))).add(write, what)
 
 
@@ -99,7 +100,8 @@ class Leaders(Candidates):
 
     def _check_handover(self, version: Version, known: Version) -> None:
         """Two holders that look like one process may be two, or one that has restarted."""
-        old, new = election_in(known), election_in(version)
+        old = election_in(known)
+        new = election_in(version)
         role = self.processes.role(version.write.actor, version.life.name) if version.write else None
         if role is not None and old is not None and new is not None:
             last = self._last_holders.get(role.lease) if not old.holder_identity else old.holder_identity
@@ -114,13 +116,17 @@ class Leaders(Candidates):
         request = write.request
         # If a log is of several servers after all, a write within the difference of their clocks is part of the same incident.
         window = self.clocks.window(request, is_trusting=True)
-        first, last = max(window.first, request.at), window.last
+        first = max(window.first, request.at)
+        last = window.last
         has_own_version = request.is_new and request.at > 0  # The policy may omit the response of a creation or an update.
         if has_own_version or (window.first < request.at and request.verb == "delete"):
-            window, first, last = Window(request, None, None), request.at, request.at
+            window = Window(request, None, None)
+            first = request.at
+            last = request.at
         held = [self._held_by_others(role, request, first, last) for role in self.processes.roles(request.actor)]
         if held and all(held) and (lease := held[0]) and (spec := election_in(lease)):
-            actor, holder = self.processes.actors[request.actor], spec.holder_identity or "nobody"
+            actor = self.processes.actors[request.actor]
+            holder = spec.holder_identity or "nobody"
             if self.clocks.confirms(window):
                 self.note_unfenced(request, write.what, lease.life.name, holder, spec.lease_transitions)
             if (key := (actor.address or actor.user, lease.life.name, spec.lease_transitions)) not in self._reported:
@@ -173,7 +179,8 @@ class Leaders(Candidates):
 
     def _is_long_free(self, release: Version, role: Role, request: Request) -> bool:
         """Workers may finish a moment after a release. A holder whose Lease another process has released cannot know that."""
-        write, held = release.write, release.before and election_in(release.before)
+        write = release.write
+        held = release.before and election_in(release.before)
         if write is None or not held or request.began - write.ended <= CLOCKS_DIFFER_S + self.clocks.shown_s:
             return False
         releaser = self.processes.role(write.actor, role.lease)

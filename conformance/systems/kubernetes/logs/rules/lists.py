@@ -86,7 +86,9 @@ class Lists(Absences):
             self._note_cut(listing, page.token, _Cut(listing.at, listing.place, page, None))
             return None
         self.checked(ID)
-        problem, promised, rest = "", cut.page.remaining, page.remaining if page.next_token else 0
+        problem = ""
+        promised = cut.page.remaining
+        rest = page.remaining if page.next_token else 0
         if cut.at != listing.at:
             problem = f"continues one at resourceVersion {cut.at}"
         elif cut.last and names and min(names) <= cut.last:
@@ -107,7 +109,8 @@ class Lists(Absences):
 
     def _check_count(self, listing: Listing, count: int, after: str, what: str) -> None:
         """Compare a number with that of the objects after a name."""
-        history, at = self.history, listing.at
+        history = self.history
+        at = listing.at
         later = [each for each in history.live(listing.resource, listing.scope.namespace) if each.life.name > after]
         least = sum(bool(_is_selected(each, listing.scope)) and history.lasted(each, at) for each in later)
         most = None
@@ -118,7 +121,8 @@ class Lists(Absences):
             self._report(listing, f"has {count} {what}, but {least} such objects exist", is_certain=history.has_lost_nothing)
 
     def _check_items(self, listing: Listing, items: list[tuple[str, int]]) -> None:
-        scope, latest = listing.scope, self.history.latest[listing.resource]
+        scope = listing.scope
+        latest = self.history.latest[listing.resource]
         for name, times in Counter(name for name, _ in items).items():
             if times > 1:
                 self._report(listing, f"has {name} {times} times")
@@ -149,7 +153,9 @@ class Lists(Absences):
 
     def _check_time(self, resource: str, request: Request) -> None:
         window = self.history.window(request)
-        after, before, went_back_at = window.after, window.before, self.history.went_back_at
+        after = window.after
+        before = window.before
+        went_back_at = self.history.went_back_at
         if after is not None or before is not None:
             self.checked(ID)
         line = request.place, f"a list that started at {time_text(request.began)} has resourceVersion {request.at}"

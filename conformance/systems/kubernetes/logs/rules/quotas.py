@@ -94,8 +94,10 @@ class Quotas(Rule):
                 )
 
     def _count(self, account: _Account, version: Version) -> None:
-        ledger, life = account.ledger, version.life
-        claim, used = ledger.claims.get(life), _used(version, account)
+        ledger = account.ledger
+        life = version.life
+        claim = ledger.claims.get(life)
+        used = _used(version, account)
         if claim is not None and (used == claim.amounts or version.object is None):
             if used == claim.amounts:
                 claim.version = version
@@ -111,12 +113,15 @@ class Quotas(Rule):
                 )
 
     def _check(self, account: _Account, version: Version, added: Amounts) -> None:
-        since, limits, ledger = account.since, account.limits, account.ledger
+        since = account.since
+        limits = account.limits
+        ledger = account.ledger
         if version.write and since.write and since.write.is_new and version.write.began < since.write.ended:
             return  # it was admitted before the limit was set
         self.checked(ID)
         for resource in ledger.exceeded(added, limits):
-            total, proven = ledger.totals[resource], ledger.proven(self.history, resource, version.at)
+            total = ledger.totals[resource]
+            proven = ledger.proven(self.history, resource, version.at)
             self.findings.suspected(
                 ID,
                 f"{version.what} exceeds quota {since.life.name}: "
@@ -135,7 +140,9 @@ def _namespace(life: Life) -> str:
 
 def _used(version: Version, account: _Account) -> Amounts:
     """What an object uses at least of the limits of a quota."""
-    resource, limits, object_ = version.life.resource, account.limits, version.object
+    resource = version.life.resource
+    limits = account.limits
+    object_ = version.object
     if account.scopes and not (isinstance(object_, Pod) and all(_is_in_scope(object_.spec, each) for each in account.scopes)):
         return {}
     used = _demanded(object_) | {name: ONE for name in limits if _counted_by(name) == resource}
@@ -167,7 +174,8 @@ def _demanded(object_: Object | None) -> Amounts:
 
 def _is_in_scope(pod: PodSpec, scope: ScopeRequirement) -> bool:
     """No pod is counted for a scope that is not known here."""
-    name, class_ = scope.scope_name, pod.priority_class_name
+    name = scope.scope_name
+    class_ = pod.priority_class_name
     if name in ("Terminating", "NotTerminating"):
         return (pod.active_deadline_seconds is not None) == (name == "Terminating")
     if name in ("BestEffort", "NotBestEffort"):

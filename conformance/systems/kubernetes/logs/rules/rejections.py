@@ -15,7 +15,8 @@ from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.logs.rules.succession import is_first_step_of_deletion
 
-JUSTIFIED, NO_EFFECT = "rejection_is_justified", "rejected_write_has_no_effect"
+JUSTIFIED = "rejection_is_justified"
+NO_EFFECT = "rejected_write_has_no_effect"
 
 
 class Rejections(Rule):
@@ -80,7 +81,8 @@ class Rejections(Rule):
         if any(not self._unexplained[resource] for resource in self._compared):
             self.checked(NO_EFFECT)
         for version, outcome, window in suspects:
-            what, place = f"{version.what} at resourceVersion {version.at}", outcome.request.place
+            what = f"{version.what} at resourceVersion {version.at}"
+            place = outcome.request.place
             if self._unexplained[outcome.resource] or self.clocks.is_near_crash(outcome.request):
                 self.findings.obstacles.setdefault(
                     NO_EFFECT, f"{what} looks like a rejected write, but audit logs of {outcome.resource} are incomplete"
@@ -99,7 +101,8 @@ class Rejections(Rule):
             self._unexplained[version.life.resource] += 1
 
     def _check_conflict(self, outcome: Outcome, window: Window, versions: list[Version]) -> None:
-        request, what = outcome.request, described(outcome.resource, outcome.name)
+        request = outcome.request
+        what = described(outcome.resource, outcome.name)
         if outcome.result == facts.EXISTS:
             is_justified = any(each.change != facts.DELETED for each in versions)
             reason = f"a create of {what} is rejected because it exists, but it does not"
@@ -160,7 +163,9 @@ def _may_have_made(outcome: Outcome, version: Version) -> bool:
 
 def _is_effect_of(outcome: Outcome, version: Version) -> bool:
     """Whether a version differs from the previous one as a request has asked for."""
-    request, before, new = outcome.request, version.before, version.object
+    request = outcome.request
+    before = version.before
+    new = version.object
     old = before.object if before is not None else None
     if outcome.node:
         return isinstance(old, Pod) and isinstance(new, Pod) and (old.spec.node_name, new.spec.node_name) == ("", outcome.node)

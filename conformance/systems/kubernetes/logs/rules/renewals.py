@@ -52,7 +52,8 @@ class Renewals(Candidates):
         for renewal in renewals:
             if renewal.name not in self.processes.without_bodies:
                 continue
-            request, updates = renewal.request, self._updates[renewal.name]
+            request = renewal.request
+            updates = self._updates[renewal.name]
             identity = self.processes.identity(request.actor)
             if updates and updates[-1].identity == identity and request.ended - updates[-1].last.ended < LONGEST_PAUSE_S:
                 if updates[-1].last is updates[-1].first and request.expected > updates[-1].first.expected:
@@ -78,7 +79,9 @@ class Renewals(Candidates):
         held = [self._held_by_another(role, write) for role in roles]
         if not held or not all(held) or (updates := held[0]) is None:
             return
-        lease, holder, actor = roles[0].lease, self._name(updates), self.processes.actors[write.actor]
+        lease = roles[0].lease
+        holder = self._name(updates)
+        actor = self.processes.actors[write.actor]
         what = f"binds pod {name}" if subresource == "binding" else writing(write.verb, described(resource, name))
         self.note_unfenced(write, what, lease, holder, updates.first.place)
         is_ordered = _is_among(write, updates)

@@ -69,7 +69,8 @@ class Revisions(Rule):
 
     def _decide(self, first: Sighting, second: Sighting, found: Difference) -> None:
         """It is a violation only if the logs have every version of the definition since that of the object."""
-        history, name = self.history, find_definition(first)
+        history = self.history
+        name = find_definition(first)
         known = history.versions(DEFINITIONS, name, 0)
         whole = [each.fullest.content for each in known if each.is_whole]
         if any(explains(each, found.path, value) for each in whole for value in values_to_explain(first, found)):
@@ -88,7 +89,8 @@ class Revisions(Rule):
         )
 
     def shared(self, version: Version, sighting: Sighting) -> None:
-        first, other = version.first, described(sighting.resource, sighting.name)
+        first = version.first
+        other = described(sighting.resource, sighting.name)
         # The keys of a lease in etcd expire together.
         expire = all(each.source == facts.ETCD and each.change == facts.DELETED for each in (first, sighting))
         if expire or EVENTS in (first.resource, sighting.resource) or self._is_reused(version, sighting):
@@ -131,7 +133,8 @@ class Revisions(Rule):
 
     def _is_written_twice(self, version: Version, sighting: Sighting) -> bool:
         """Whether two requests have both made this version. One request may be in a log twice, and in the log of its client."""
-        first, second = version.write, sighting.request
+        first = version.write
+        second = sighting.request
         if first is None or second is None or not (first.is_new and second.is_new):
             return False
         if (first.actor == facts.NO_ACTOR) != (second.actor == facts.NO_ACTOR) or (first.began, first.ended) == (

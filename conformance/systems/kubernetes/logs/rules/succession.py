@@ -16,7 +16,9 @@ class Succession(Rule):
     on_heartbeat = ""
 
     def changed(self, version: Version, known: Version | None) -> None:
-        write, before, life = version.write, version.before, version.life
+        write = version.write
+        before = version.before
+        life = version.life
         if write is not None and (write.expected or write.expected_uid):
             self._check_preconditions(version, write)
         for other in version.others:
@@ -41,7 +43,8 @@ class Succession(Rule):
         life.removal = version.typed if version.change == facts.DELETED else None
         if known is not None and known.object is not None and version.object is not None:
             self.checked("metadata_never_goes_back")
-            old, new = known.object.metadata, version.object.metadata
+            old = known.object.metadata
+            new = version.object.metadata
             if old.generation > new.generation or old.deletion_timestamp or old.creation_timestamp != new.creation_timestamp:
                 self._check_metadata(version, known, old, new)
 
@@ -118,15 +121,11 @@ class Succession(Rule):
         elif is_same or not version.is_direct or (version.change & facts.ADDED and not before.exists):
             return
         elif before.change == facts.DELETED:
-            property_, reason = (
-                "no_change_after_delete",
-                f"{version.what} {_was(version)} after its deletion, and was not created again",
-            )
+            property_ = "no_change_after_delete"
+            reason = f"{version.what} {_was(version)} after its deletion, and was not created again"
         else:
-            property_, reason = (
-                "metadata_never_goes_back",
-                f"{version.what} changes its uid from {before.life.uid} to {version.life.uid}",
-            )
+            property_ = "metadata_never_goes_back"
+            reason = f"{version.what} changes its uid from {before.life.uid} to {version.life.uid}"
         self.violated(property_, reason, *lines, is_certain=self.history.has_lost_nothing)
 
     def _check_metadata(self, version: Version, known: Version, old: Metadata, new: Metadata) -> None:

@@ -49,7 +49,8 @@ STORED = (
     "MutatingAdmissionPolicyBinding",
 )
 """The kinds that admission reads, in the order in which they are created."""
-CREATED, CONFLICT = 201, 409
+CREATED = 201
+CONFLICT = 409
 SUBJECT = "evicted"
 CHECK_EVERY = 100
 
@@ -127,7 +128,8 @@ class Api:
         return any(amount > hard[key] for key, amount in used.items())
 
     def _quota_statuses(self, namespace: str, present: Iterable[Json]) -> dict[str, Json]:
-        view, statuses = view_of([*self.quotas[namespace], *present]), {}
+        view = view_of([*self.quotas[namespace], *present])
+        statuses = {}
         for quota in self.quotas[namespace]:
             for request in resource_quota(DEFAULT).reconcile(view, None, key_of(quota), NOW):
                 assert isinstance(request, Request)
@@ -136,7 +138,8 @@ class Api:
         return statuses
 
     def _created(self, value: Json, *, is_dry_run: bool) -> Json:
-        namespace, resource = value["metadata"].get("namespace", ""), resource_of(value)
+        namespace = value["metadata"].get("namespace", "")
+        resource = resource_of(value)
         if namespace:
             self._prepare(namespace, "default")
         response = self.handle(create(resource.path(namespace), as_written(value)), is_dry_run=is_dry_run)
@@ -155,7 +158,8 @@ class Api:
 
 def eviction(pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]]) -> tuple[str, tuple[BudgetStatus, ...]]:
     """The reason why the eviction of a pod is rejected or "", and the statuses of its budgets afterwards."""
-    api, namespace = Api(()), pod["metadata"]["namespace"]
+    api = Api(())
+    namespace = pod["metadata"]["namespace"]
     paths = [POD_DISRUPTION_BUDGETS.path(*key_of(budget)) for budget, _ in budgets]
     # An eviction reads only labels and status. A server of its own has no admission that could reject the stand-in.
     body = {"metadata": {"name": SUBJECT, "labels": pod["metadata"].get("labels") or {}}}

@@ -147,5 +147,6 @@ class Capacity:
 
     def _cost(self, key: tuple[str, Request]) -> float:
         node, request = key
-        free, scale = self.free[node], self._demand.scale
+        free = self.free[node]
+        scale = self._demand.scale
         return min((free.get(name, 0) - self._reserved[name] - amount + 1) / (scale.get(name) or 1) for name, amount in request)

@@ -75,7 +75,8 @@ class Relations:
         joined = {workload: [workload] for workload in self._inventory.workloads}
         for link in (*self._links, *[self._by_namespace[namespace] for namespace in sorted(self.limited(stages))]):
             for other in link[1:] if not all(each.is_load for each in link) else ():
-                one, two = joined[link[0]], joined[other]
+                one = joined[link[0]]
+                two = joined[other]
                 if one is not two:
                     one += two
                     joined |= dict.fromkeys(two, one)
@@ -104,7 +105,8 @@ class Relations:
 
     def _limited(self, stages: tuple[Stage, ...]) -> frozenset[str]:
         """The namespaces in which the pods of all workloads, terminating ones included, may exceed a quota."""
-        api, namespaces = self._inventory.api, self._inventory.api.quotas.keys() & self._by_namespace.keys()
+        api = self._inventory.api
+        namespaces = self._inventory.api.quotas.keys() & self._by_namespace.keys()
         return frozenset([each for each in namespaces if api.exceeds_quota(each, self._most(each, stages))])
 
     def _most(self, namespace: str, stages: Sequence[Stage]) -> Iterator[tuple[Json, int]]:

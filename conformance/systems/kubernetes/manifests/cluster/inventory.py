@@ -76,7 +76,8 @@ class Inventory:
         return {workload: [self._sample(workload, each) for each in workload.versions] for workload in self.workloads}
 
     def _sample(self, workload: Workload, value: Json) -> PodInfo:
-        template, namespace = template_of(value), workload.ref.namespace
+        template = template_of(value)
+        namespace = workload.ref.namespace
         pod = {"metadata": template["metadata"] | {"name": "sample"}, "spec": template["spec"]}
         if workload.ref.kind == "StatefulSet":  # whose containers mount volumes that the template lacks
             own = [{"name": each["metadata"]["name"], "emptyDir": {}} for each in value["spec"].get("volumeClaimTemplates") or ()]
@@ -153,7 +154,8 @@ def is_built_in(value: Json) -> bool:
 
 def _node(given: Json) -> Json:
     """A node with what its kubelet would add."""
-    metadata, status = given["metadata"], given.get("status") or {}
+    metadata = given["metadata"]
+    status = given.get("status") or {}
     labels = {HOSTNAME: metadata["name"]} | (metadata.get("labels") or {})
     status = status | {"allocatable": status.get("allocatable") or status.get("capacity") or {}}
     return given | {"metadata": metadata | {"labels": labels}, "spec": given.get("spec") or {}, "status": status}

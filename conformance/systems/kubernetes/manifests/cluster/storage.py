@@ -85,11 +85,14 @@ class Storage:
         return self.numbers[Key(namespace, name)]
 
     def _add_of_pods(self, value: Json, replicas: int) -> None:
-        namespace, start = value["metadata"]["namespace"], (value["spec"].get("ordinals") or {}).get("start", 0)
+        namespace = value["metadata"]["namespace"]
+        start = (value["spec"].get("ordinals") or {}).get("start", 0)
         for ordinal in range(start, start + replicas) if value["spec"].get("volumeClaimTemplates") else ():
-            step, response = create_claims(View(), value, ordinal), None
+            step = create_claims(View(), value, ordinal)
+            response = None
             while request := resume(step, response):
-                body, response = json.loads(request.body), Response(201, {})
+                body = json.loads(request.body)
+                response = Response(201, {})
                 if Key(namespace, body["metadata"]["name"]) not in self.numbers:
                     present = (each.object for each in self.claims if not each.rejection and "status" in each.object)
                     rejection = self._api.quota_rejection(PERSISTENT_VOLUME_CLAIMS, namespace, body, present)
@@ -122,7 +125,8 @@ class Storage:
 
     def _unbound(self, value: Json, *, is_shared: bool) -> Claim:
         """A claim that has no volume in the input. Whether it can get one is known only if the input has volumes of its class."""
-        name, was_bound = storage_class(value), bool(value["spec"].get("volumeName"))
+        name = storage_class(value)
+        was_bound = bool(value["spec"].get("volumeName"))
         class_ = self.classes.get(name, self.classes[ASSUMED])
         provisioner = class_["provisioner"]
         is_static = provisioner in NO_PROVISIONER or name not in self.classes

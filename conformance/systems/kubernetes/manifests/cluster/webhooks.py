@@ -78,7 +78,8 @@ class Webhooks:
 
     def find_intercepted(self, webhook: Webhook, workload: Workload, pod: Json) -> set[Operation]:
         """Return the requests for a workload and one of its pods that a webhook intercepts."""
-        value, rules = workload.versions[-1], self.definitions[webhook].get("rules") or ()
+        value = workload.versions[-1]
+        rules = self.definitions[webhook].get("rules") or ()
         operations = [each for each in _operations_of(value) if any(_may_match(rule, each, value) for rule in rules)]
         if not operations:
             return set()
@@ -144,7 +145,8 @@ def _subjects(workload: Json, pod: Json) -> list[Json]:
 
 def _request(operation: Operation, workload: Json, subjects: Sequence[Json], spec: Json) -> Request:
     """Return a request in the name of its sender, since match conditions often exempt components. `spec` is that of a new pod."""
-    pod, last = subjects[0], subjects[-1]
+    pod = subjects[0]
+    last = subjects[-1]
     namespace, name = key_of(pod)
     renamed = {"metadata": pod["metadata"] | {"name": f"{workload['metadata']['name']}-0"}}
     change = {"metadata": {"annotations": {"kubeproof.io/changed": "true"}}}

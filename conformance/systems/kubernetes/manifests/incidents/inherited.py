@@ -81,7 +81,8 @@ class _Comparison:
 
     def is_caused_by_change(self, counterexample: Counterexample) -> bool:
         """Return whether the change breaks the objects of a violation in a way that no version has by itself."""
-        inventory, violation = self._during.inventory, counterexample.violation
+        inventory = self._during.inventory
+        violation = counterexample.violation
         if applies_change(counterexample.event) and violation.subject in (*inventory.reroutings, *inventory.former_selectors):
             return True
         missing = self._problem.change.missing
@@ -118,7 +119,8 @@ class _Comparison:
 
 def _describe_search(cluster: Cluster, counterexample: Counterexample) -> object:
     """Return all that the search for a counterexample has read of a version."""
-    inventory, stages = cluster.inventory, parse_event(counterexample.event)
+    inventory = cluster.inventory
+    stages = parse_event(counterexample.event)
     groups = [group for group in cluster.relations.groups(stages) if any(each.ref in counterexample.group for each in group)]
     workloads = [each for group in groups for each in group]
     group = cluster.relations.group(workloads, stages)

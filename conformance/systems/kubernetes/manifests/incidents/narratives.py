@@ -77,7 +77,8 @@ def named(ref: Ref) -> str:
 def changes(before: Placement, after: Placement) -> Json:
     """Return the nodes and pods that are new or different, by name. A pod that no longer exists is None."""
     nodes = {node.name: {"zone": node.zone, "phase": node.phase} for node in after.nodes if node not in before.nodes}
-    old, new = _pods(before), _pods(after)
+    old = _pods(before)
+    new = _pods(after)
     return {"nodes": nodes, "pods": {name: new.get(name) for name in old | new if old.get(name) != new.get(name)}}
 
 
@@ -93,7 +94,8 @@ def told(step: Step) -> str:
 
 def _done(write: Write) -> sentences.Clause | None:
     """Return a write that has the actor of its step as its subject, and None for the others."""
-    target, on_node = _short(write.target), write.node and f"on {write.node}"
+    target = _short(write.target)
+    on_node = write.node and f"on {write.node}"
     remark = write.detail and f"({write.detail})"
     forms = {
         "apply": ("update", write.detail and f"to {write.detail}"),

@@ -55,7 +55,8 @@ class _Case:
     """A counterexample with the objects that it was found in."""
 
     def __init__(self, counterexample: Counterexample, objects: Mapping[Ref, Json]) -> None:
-        self.counterexample, self.objects = counterexample, objects
+        self.counterexample = counterexample
+        self.objects = objects
         steps = counterexample.steps
         self.writes = [write for step in steps if step.stage != INSTALL for write in step.writes]
         self.verbs = {write.verb for write in self.writes}
@@ -100,7 +101,8 @@ class _Case:
             if node := self._pod(ref).get("nodeName"):
                 what = f"replace nodeName of {named(ref)} by a nodeSelector, so that the scheduler places its pods"
                 yield self._pod_patch(ref, what, {"nodeName": None, "nodeSelector": {HOSTNAME: node}})
-                what, drawback = f"remove nodeName from {named(ref)}", "its pods may run on any node"
+                what = f"remove nodeName from {named(ref)}"
+                drawback = "its pods may run on any node"
                 yield self._pod_patch(ref, what, {"nodeName": None}, drawback)
             is_full = "Insufficient" in messages or "Too many pods" in messages
             if is_full:

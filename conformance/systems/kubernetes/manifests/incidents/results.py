@@ -176,7 +176,8 @@ def _concerned(violation: Violation) -> list[Ref]:
 
 def _verdicts(outcome: Outcome, violations: list[Json], accepted: list[Json]) -> tuple[dict[str, Verdict], dict[str, str]]:
     """Return the verdicts of the properties, and the reasons of those without one. What is excused never `holds`."""
-    properties, not_judged = dict(outcome.properties), {}
+    properties = dict(outcome.properties)
+    not_judged = {}
     for each in accepted:
         if all(each["property"] != other["property"] for other in violations):
             properties.pop(each["property"], None)

@@ -27,7 +27,11 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE,
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
 
-OBJECT, OLD_OBJECT, START, STEP, VIOLATION = "object", "old_object", "start", "step", "violation"
+OBJECT = "object"
+OLD_OBJECT = "old_object"
+START = "start"
+STEP = "step"
+VIOLATION = "violation"
 SENTENCE = "sentence"
 T = TypeVar("T")
 

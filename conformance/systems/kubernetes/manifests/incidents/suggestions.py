@@ -81,7 +81,9 @@ class Adviser:
     ) -> None:
         self._finder = finder
         self._stand_ins = stand_ins
-        self._problem, self._limits, self._executor = problem, limits, executor
+        self._problem = problem
+        self._limits = limits
+        self._executor = executor
         self._objects = {ref_of(value): value for value in problem.objects}
         self._asked = {each.event: each for each in outcomes}
         # Who asks only for a drain must learn that a change blocks the next rollout.
@@ -104,7 +106,8 @@ class Adviser:
                 if len(found) == SUGGESTIONS_MAX or self._states > enough:
                     break
         except LimitReached as limit:
-            is_complete, reason = False, f"the search for one was stopped ({limit}); check this workload alone"
+            is_complete = False
+            reason = f"the search for one was stopped ({limit}); check this workload alone"
         else:
             is_complete, reason = True, self._explain_none(counterexample, failures)
         found.sort(key=lambda each: (not each["keeps_guarantee"], not each["values"]))
@@ -123,7 +126,8 @@ class Adviser:
     def _working(self, counterexample: Counterexample, failures: list[str]) -> Iterator[tuple[Remedy, ...]]:
         """Yield combinations of remedies that work, the cheapest first. What is wrong with the others is added to `failures`."""
         queue: list[tuple[float, int, tuple[Remedy, ...]]] = []
-        order, tried = count(), {_key({})}
+        order = count()
+        tried = {_key({})}
 
         def extend(chosen: tuple[Remedy, ...], cause: Counterexample) -> None:
             objects = self._with(_changes(chosen))
@@ -156,7 +160,8 @@ class Adviser:
 
     def _verdict(self, counterexample: Counterexample, changes: Changes, *, is_likely: bool) -> Counterexample | bool:
         """Return True if the changes work, the counterexample that refutes them, or False if that remains unknown."""
-        group, target = _affected(counterexample, changes), _identity(counterexample)
+        group = _affected(counterexample, changes)
+        target = _identity(counterexample)
         others = [each for each in self._events if each != counterexample.event]
         for event in (counterexample.event, *others):
             try:
@@ -240,16 +245,17 @@ class Adviser:
             head = {"apiVersion": (new or old or {})["apiVersion"], "kind": ref.kind, "metadata": metadata}
             where = " ".join(place_of(ref).split())
             if new is None:
-                comment, body = f"delete {where}", {"$patch": "delete"}
+                comment = f"delete {where}"
+                body = {"$patch": "delete"}
             elif old is None:
-                comment, body = "a new object", {name: each for name, each in new.items() if name not in head}
+                comment = "a new object"
+                body = {name: each for name, each in new.items() if name not in head}
             elif ref not in self._stand_ins and changes_only_containers(old, new):  # Custom kinds have no strategic merge.
-                comment, body = (
-                    f"merge into {where}, by the container's name (--type strategic)",
-                    derive_container_patch(old, new),
-                )
+                comment = f"merge into {where}, by the container's name (--type strategic)"
+                body = derive_container_patch(old, new)
             else:
-                comment, body = f"merge into {where}", derive_patch(old, new)
+                comment = f"merge into {where}"
+                body = derive_patch(old, new)
             # Through JSON, shared values become copies, for which YAML needs no anchors.
             yield f"# {comment}\n{yaml.safe_dump(json.loads(json.dumps(head | body)), sort_keys=False)}"
 

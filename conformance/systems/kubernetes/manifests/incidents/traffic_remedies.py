@@ -20,7 +20,8 @@ SLEEP_S = 5
 
 def traffic_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
     """Yield changes that remove a hazard for the first Service that has it."""
-    hazard, ref = counterexample.violation.property, counterexample.violation.workloads[0]
+    hazard = counterexample.violation.property
+    ref = counterexample.violation.workloads[0]
     template = template_of(objects[ref]) or {}
     services = [each for each in objects.values() if each["kind"] == "Service"]
     for service in find_selecting(services, ref.namespace, _labels(objects[ref])):
@@ -34,7 +35,8 @@ def traffic_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]
 
 
 def _add_handler(workload: Json, hazard: str, ports: Mapping[str, int | str | None]) -> Iterator[Remedy]:
-    ref, pod = ref_of(workload), workload["spec"]["template"]["spec"]
+    ref = ref_of(workload)
+    pod = workload["spec"]["template"]["spec"]
     name, port = next(iter(ports.items()))
     change: Json
     if hazard == NO_PROBE:
@@ -53,7 +55,8 @@ def _add_handler(workload: Json, hazard: str, ports: Mapping[str, int | str | No
 
 def _separate(objects: Mapping[Ref, Json], job: Ref, service: Json) -> Iterator[Remedy]:
     """Yield a label that only the serving pods have for the selector, or else another label for the pods of the Job."""
-    ref, own = ref_of(service), _labels(objects[job])
+    ref = ref_of(service)
+    own = _labels(objects[job])
     serving = [
         _labels(value)
         for each, value in objects.items()

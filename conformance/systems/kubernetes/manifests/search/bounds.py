@@ -115,7 +115,8 @@ class Bounds:
         if not usable or any(not self._pins <= node.labels.keys() for node in usable):
             return False
         if self._event in FAULTS:
-            topology, pod = self._world.topology, self._old.state.waiting[0]
+            topology = self._world.topology
+            pod = self._old.state.waiting[0]
             node = topology.number[usable[0].name]
             if not all(
                 untolerated(self._old.pods[0], strict_taints(topology.infos[node, each])) for each in (CORDONED, UNREACHABLE)
@@ -296,7 +297,8 @@ class Bounds:
 
     def _count_slots(self, nodes: Names) -> int:
         """Return how many pods some nodes take at least."""
-        usable, capacity = nodes & self._new.usable, self._world.scope.capacity
+        usable = nodes & self._new.usable
+        capacity = self._world.scope.capacity
         most = 1 if self._world.traits.keeps_pods_apart else self._replicas + 1
         return sum(most if capacity.is_ample else min(most, capacity.slots(name)) for name in usable)
 

@@ -71,8 +71,11 @@ def examine(
 
 class _Examiner:
     def __init__(self, scope: Scope, units: int, limits: Limits, reductions: Reductions, services: Collection[Ref]) -> None:
-        self._scope, self._units, self._reductions = scope, units, reductions
-        self._effort, self._began = Effort(limits), process_time()
+        self._scope = scope
+        self._units = units
+        self._reductions = reductions
+        self._effort = Effort(limits)
+        self._began = process_time()
         self._depth = scope.first_depth
         self._searches: list[Search] = []
         self._focus: list[Finding] = [("available", each) for each in services]
@@ -109,7 +112,8 @@ class _Examiner:
             for name, subject in each.findings.paths
             if name == SINGLE_REPLICA and subject
         }
-        checked, doubts = self._checked(outages), self._doubts
+        checked = self._checked(outages)
+        doubts = self._doubts
         open_ = (
             checked
             if self._suspects is None
@@ -117,7 +121,9 @@ class _Examiner:
         )
         is_finished = self._real is not None and self._real.findings.is_complete and self._suspects is not None
         if doubts.has_untried_victims:
-            limit, open_, is_finished = "too many possible victims of a preemption to try each order", checked, False
+            limit = "too many possible victims of a preemption to try each order"
+            open_ = checked
+            is_finished = False
         # If a pod might find no room at all, other groups might also prevent what was found without them.
         crowded = checked if doubts.is_entangled else open_ if doubts.is_crowded else frozenset()
         crowded |= {each.violation.property for each in counterexamples if doubts.is_starved}

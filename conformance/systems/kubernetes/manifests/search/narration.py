@@ -58,7 +58,8 @@ class Narration:
     """A run so far."""
 
     def __init__(self, world: World, state: State, pods: Iterable[Named]) -> None:
-        self._world, self.state = world, state
+        self._world = world
+        self.state = state
         self._pods = sorted(pods)
         """The oldest first, apart from those of the first state."""
         self._taken = {each.name for each in self._pods}
@@ -73,7 +74,8 @@ class Narration:
 
     def take(self, stage: str, move: Move) -> Step:
         """Go on with a move."""
-        key, (writes, self._pods, self._created) = self.key(move), self._told(move)
+        key = self.key(move)
+        (writes, self._pods, self._created) = self._told(move)
         self.state = move.state
         return Step(stage, move.actor, writes, self.placement(), key)
 
@@ -106,7 +108,8 @@ class Narration:
 
     def blocked(self, reconciling: Reconciling) -> Iterator[Write]:
         """What is tried and rejected in the present state."""
-        world, state = self._world, self.state
+        world = self._world
+        state = self.state
         for name, pod, place in self._pods:
             if (
                 pod & AWAITED
@@ -122,13 +125,15 @@ class Narration:
 
     def _explain_uncounted(self, pod: int) -> str:
         """Why the only budget of a pod has no status, if a Job is the cause. The API server's message does not tell."""
-        world, budgets = self._world, self._world.templates.of(pod).budgets
+        world = self._world
+        budgets = self._world.templates.of(pod).budgets
         if len(budgets) != 1 or world.budgets.statuses(self.state)[budgets[0]].observed_generation:
             return ""
         for name, other, _ in self._pods:
             template = world.templates.of(other)
             if template.final == COMPLETED and budgets[0] in template.budgets:
-                budget, owner = ref_of(world.group.budgets[budgets[0]]), world.group.workloads[template.workload].ref
+                budget = ref_of(world.group.budgets[budgets[0]])
+                owner = world.group.workloads[template.workload].ref
                 return f"{budget} also selects the pod {name} of {owner}, and allows no eviction as a Job has no scale"
         return ""
 
@@ -137,8 +142,11 @@ class Narration:
         return "cordoned" if phase == "ready" and self._world.topology.nodes[node]["spec"].get("unschedulable") else phase
 
     def _view(self, named: Named) -> PodView:
-        world, (name, pod, place) = self._world, named
-        template, phase, message = world.templates.of(pod), pod & PHASE, ""
+        world = self._world
+        (name, pod, place) = named
+        template = world.templates.of(pod)
+        phase = pod & PHASE
+        message = ""
         obstacles = world.templates.get_obstacles(self.state, pod)
         if phase <= NOMINATED:
             message = obstacles.scheduling or outlook(world, self.state, place, pod)[0].message
@@ -160,7 +168,8 @@ class Narration:
 
     def _told(self, move: Move) -> _Told:
         pods: list[Named | None] = [*self._pods]
-        created, writes = self._created.copy(), []
+        created = self._created.copy()
+        writes = []
         touched: set[int] = set()
         for change in self._ordered(move):
             if isinstance(change, Write):
@@ -206,7 +215,8 @@ class Narration:
             return []
         pod = change.after if change.before == GONE else change.before
         place = change.source if change.target == NOWHERE else change.target
-        ref, node = self._ref(name, pod), "" if place == NOWHERE else self._world.topology.names[place]
+        ref = self._ref(name, pod)
+        node = "" if place == NOWHERE else self._world.topology.names[place]
         writes = [Write(change.verb, ref, node, earlier[0].target.name if change.verb == "preempt" else change.detail)]
         if change.verb in ("delete", "evict", "preempt") and change.after == GONE and STARTING <= pod & PHASE < TERMINATING:
             writes += [Write("terminated", ref, node)] * (self._world.hosts.phase(self.state, place) < DEAD)

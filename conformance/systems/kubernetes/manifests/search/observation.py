@@ -55,7 +55,8 @@ def _node(world: World, state: State, node: int) -> Json:
 
 
 def _of_workload(world: World, reconciling: Reconciling, state: State, number: int, pods: Pods) -> Iterator[Json]:
-    objects, workload = state.workloads[number], world.group.workloads[number]
+    objects = state.workloads[number]
+    workload = world.group.workloads[number]
     if not objects:
         return
     values = [world.controllers.objects[each] for each in objects]

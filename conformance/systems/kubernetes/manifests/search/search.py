@@ -76,7 +76,8 @@ class Search:
     """Looks for violations in a world. It can go on after its effort was exhausted."""
 
     def __init__(self, world: World) -> None:
-        self.world, self.stages = world, world.scope.stages
+        self.world = world
+        self.stages = world.scope.stages
         self.reconciling = Reconciling(world)
         self.judge = Judge(world, self.reconciling)
         self.moves = [Moves(world, self.reconciling, stage) for stage in self.stages]
@@ -101,7 +102,8 @@ class Search:
     def breadth_first(self, wanted: Collection[Finding] | None) -> None:
         """Go on until all is found. Raises Exhausted."""
         while not self.has_found(wanted):
-            stage, graph = len(self._graphs) - 1, self._graphs[-1]
+            stage = len(self._graphs) - 1
+            graph = self._graphs[-1]
             try:
                 self._expand(stage, graph, wanted)
             except Exhausted:
@@ -151,7 +153,9 @@ class Search:
                 self.findings.paths[each.property, each.subject] = [[*states] for states in path]
 
     def _expand(self, stage: int, graph: _Graph, wanted: Collection[Finding] | None) -> None:
-        necessary, canonical, paths = self.moves[stage].necessary, self.world.topology.canonical, self.findings.paths
+        necessary = self.moves[stage].necessary
+        canonical = self.world.topology.canonical
+        paths = self.findings.paths
         while graph.expanded < len(graph.states):
             number = graph.expanded
             state = graph.states[number]

@@ -38,7 +38,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.controllers import
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 
-DRAIN, FAULT = "drain", "fault"
+DRAIN = "drain"
+FAULT = "fault"
 
 
 def agenda_of(world: World, stage: Stage) -> tuple[Due, ...]:
@@ -119,7 +120,8 @@ def _lower(promised: Sequence[tuple[int, int]], budgets: Budgets, state: State) 
 
 
 def _applied(world: World, state: State, due: Due) -> Move:
-    workload, before = world.group.workloads[due.workload], state.workloads[due.workload]
+    workload = world.group.workloads[due.workload]
+    before = state.workloads[due.workload]
     objects = world.controllers.applied(due.workload, before, due.version)
     if objects:
         write = Write("apply", workload.ref, detail=_described(world, due.version))
@@ -143,7 +145,8 @@ def _described(world: World, version: Version) -> str:
 
 def _correct_replicas(world: World, state: State, number: int) -> Move:
     """An autoscaler brings replicas that are outside its limits to the nearest one, whatever its metrics say."""
-    workload, objects = world.group.workloads[number], state.workloads[number]
+    workload = world.group.workloads[number]
+    objects = state.workloads[number]
     assert workload.limits
     present = world.controllers.objects[objects[0]]["spec"]["replicas"]
     replicas = min(max(present, workload.limits[0]), workload.limits[1])
@@ -153,7 +156,8 @@ def _correct_replicas(world: World, state: State, number: int) -> Move:
 
 
 def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:
-    workload, objects = world.group.workloads[due.workload], state.workloads[due.workload]
+    workload = world.group.workloads[due.workload]
+    objects = state.workloads[due.workload]
     assert workload.limits
     if not objects:
         return
@@ -192,12 +196,14 @@ def _cordoned(world: World, state: State, nodes: Sequence[int], phase: int) -> I
 
 
 def _drain_moves(world: World, state: State, node: int) -> Iterator[Move]:
-    host, ref = world.hosts.all[state.nodes[node]], _node(world, node)
+    host = world.hosts.all[state.nodes[node]]
+    ref = _node(world, node)
     awaited = [pod for pod in dict.fromkeys(host.pods) if pod & AWAITED]
     if not awaited and host.phase == DRAINING:
         yield Move(DRAIN, (Write("drained", ref),), world.hosts.with_phase(state, node, CORDONED))
     elif not awaited:
-        writes, after = (Write("drained", ref), Write("uncordon", ref)), world.hosts.with_phase(state, node, UP)
+        writes = (Write("drained", ref), Write("uncordon", ref))
+        after = world.hosts.with_phase(state, node, UP)
         yield Move(DRAIN, writes, after)
         yield Move(DRAIN, writes, after._replace(agenda=tuple([each for each in state.agenda if each.event != "upgrade"])))
     running = [pod for pod in awaited if pod & PHASE < TERMINATING]

@@ -27,7 +27,8 @@ def failover_moves(world: World, reconciling: Reconciling, state: State, pods: P
     agenda.remove(FAILOVER)
     spent = state._replace(agenda=tuple(agenda))
     counts = [reconciling.counts(state, number, own) for number, own in enumerate(reconciling.by_workload(pods))]
-    outage, late = Outage(world.budgets.statuses(state), tuple(counts)), Write("fail", MANAGER, detail=LATE)
+    outage = Outage(world.budgets.statuses(state), tuple(counts))
+    late = Write("fail", MANAGER, detail=LATE)
     yield Move("fault", (late,), spent._replace(outage=outage))
     for reconcile in reconciling.reconciles(state, pods):
         for operations in reconciling.ways(state, reconcile, is_distinct=False):
@@ -41,7 +42,8 @@ def failover_moves(world: World, reconciling: Reconciling, state: State, pods: P
 def takeover_moves(reconciling: Reconciling, state: State, pods: Pods) -> Iterator[Move]:
     """The moves with which a late successor begins. A Deployment may be reconciled before its ReplicaSets are counted again."""
     assert state.outage
-    resumed, takeover = state._replace(outage=None), Write("take_over", MANAGER)
+    resumed = state._replace(outage=None)
+    takeover = Write("take_over", MANAGER)
     yield Move(MANAGER.name, (takeover,), resumed)
     for workload, (counts, own) in enumerate(zip(state.outage.counts, reconciling.by_workload(pods), strict=True)):
         objects = state.workloads[workload]
@@ -83,7 +85,8 @@ def _bound_twice(world: World, state: State, pods: Pods) -> Iterator[Move]:
     waiting = [each for each in pods if each[0] & PHASE <= NOMINATED]
     if len(waiting) < 2:
         return
-    nodes, lost = range(len(state.nodes)), Write("fail", Ref("Component", "", "kube-scheduler"), detail=STALE)
+    nodes = range(len(state.nodes))
+    lost = Write("fail", Ref("Component", "", "kube-scheduler"), detail=STALE)
     moves = {each: [*filter(_binds, scheduler_moves(world, state, each[1], each[0], nodes))] for each in dict.fromkeys(waiting)}
     for one, firsts in moves.items():
         for other, seconds in moves.items():
@@ -103,8 +106,10 @@ def _both(world: World, first: Move, second: Move) -> State:
     """The state after two bindings that were each decided in the same state."""
     change = second.changes[-1]
     assert isinstance(change, PodChange)
-    after, node = world.hosts.changed(first.state, [change]), change.target
-    host, claims = world.hosts.all[after.nodes[node]], world.hosts.all[second.state.nodes[node]].claims
+    after = world.hosts.changed(first.state, [change])
+    node = change.target
+    host = world.hosts.all[after.nodes[node]]
+    claims = world.hosts.all[second.state.nodes[node]].claims
     after = world.hosts.with_host(after, node, host._replace(claims=tuple(sorted({*host.claims, *claims}))))
     zones = [tuple(sorted({*one, *other})) for one, other in zip(after.zones, second.state.zones, strict=True)]
     return after._replace(zones=tuple(zones), volumes=tuple(sorted({*after.volumes, *second.state.volumes})))

@@ -31,8 +31,10 @@ class Moves:
     """The moves of a world during one stage."""
 
     def __init__(self, world: World, reconciling: Reconciling, stage: Stage) -> None:
-        self._world, self._reconciling = world, reconciling
-        traits, is_ordered = world.traits, world.reductions.order
+        self._world = world
+        self._reconciling = reconciling
+        traits = world.traits
+        is_ordered = world.reductions.order
         self._is_calm = is_ordered and traits.is_calm(stage)
         self._creates_at_once = is_ordered and traits.creates_at_once(stage)
         self._binds_at_once = is_ordered and traits.binds_at_once(stage, is_merged=world.is_merged)
@@ -94,7 +96,8 @@ class Moves:
         return [(kind, admit(self._world, state, source)) for kind, source in sources]
 
     def _attempts(self, state: State, pods: Pods, reconciles: Sequence[Reconcile]) -> list[tuple[str, Iterable[Move]]]:
-        world, reconciling = self._world, self._reconciling
+        world = self._world
+        reconciling = self._reconciling
         nodes = world.topology.distinct(state)
         sources: list[tuple[str, Iterable[Move]]] = [(each.plan.actor, reconciling.moves(state, each)) for each in reconciles]
         acting = {NOWHERE, *nodes}

@@ -69,7 +69,8 @@ def with_volumes(world: World, state: State, node: int, binding: Binding) -> tup
     """The state in which the claims of a pod have their volumes."""
     if not binding.volumes and not binding.provisioned:
         return [], state
-    claims, name = world.inventory.storage.claims, world.topology.names[node]
+    claims = world.inventory.storage.claims
+    name = world.topology.names[node]
     writes = [
         Write("provision", ref_of(claims[claim].object), detail=f"the volume {volume}") for claim, volume in binding.volumes
     ]
@@ -111,7 +112,8 @@ def _awaited_claim(world: World, state: State, pod: int) -> int | None:
 
 
 def _zones_for(world: World, state: State, claim: int) -> list[int]:
-    storage, topology = world.inventory.storage, world.topology
+    storage = world.inventory.storage
+    topology = world.topology
     class_ = storage.classes[storage_class(storage.claims[claim].object)]
     zones = {
         zone for zone, node in zip(topology.zone_of, topology.nodes, strict=True) if allows(class_, node["metadata"]["labels"])
@@ -127,7 +129,8 @@ def _provisions(world: World, state: State, claim: int) -> Iterator[Move]:
 
 def _require_room(world: World, state: State, pod: int, blocks: Sequence[int]) -> None:
     """In a merged world each block is one node. If no rule counts pods, any block that has room will do."""
-    info, hosts = world.scheduling.pod_info(pod), world.hosts.all
+    info = world.scheduling.pod_info(pod)
+    hosts = world.hosts.all
     present = {block: sum(each & PHASE < TERMINATING for each in hosts[state.nodes[block]].pods) for block in blocks}
     if world.traits.relates_pods:
         for block, count in present.items():

@@ -57,7 +57,9 @@ class Reconciling:
     """Finds what the controllers of a world want to do, and does it."""
 
     def __init__(self, world: World) -> None:
-        self._world, self._controllers, self._templates = world, world.controllers, world.templates
+        self._world = world
+        self._controllers = world.controllers
+        self._templates = world.templates
         self._kinds = [each.ref.kind for each in world.group.workloads]
         self._of_daemon_set, self._of_rollout = Memo(self._daemon_plan), Memo(self._rollout_plans)
         self._uids: Memo[int, str] = Memo(lambda pod: (self._templates.of(pod).owner or {})["metadata"]["uid"])
@@ -79,7 +81,8 @@ class Reconciling:
 
     def of_workload(self, state: State, workload: int, pods: Pods) -> list[Reconcile]:
         """The reconciles for one workload that would change something."""
-        objects, kind = state.workloads[workload], self._kinds[workload]
+        objects = state.workloads[workload]
+        kind = self._kinds[workload]
         if not objects or kind == "Pod":
             return []
         codes = tuple([pod for pod, _ in pods])
@@ -140,8 +143,10 @@ class Reconciling:
 
     def done(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> Move | None:
         """The move that consists of these operations, if it changes something."""
-        world, workload = self._world, reconcile.workload
-        objects, creates = state.workloads[workload], False
+        world = self._world
+        workload = reconcile.workload
+        objects = state.workloads[workload]
+        creates = False
         changes: list[PodChange | Write] = []
         of_pods: list[PodChange] = []
         for operation in operations:
@@ -164,7 +169,8 @@ class Reconciling:
         return Move(reconcile.plan.actor, tuple(changes), after)
 
     def _piles_up(self, state: State) -> bool:
-        world, pods = self._world, self._world.hosts.pods(state)
+        world = self._world
+        pods = self._world.hosts.pods(state)
         if len(pods) <= world.terminating_max:
             return False
         ending = [place for pod, place in pods if TERMINATING <= pod & PHASE < COMPLETED]
@@ -173,7 +179,8 @@ class Reconciling:
     def _rollout_plans(self, key: tuple[int, Objects, tuple[int, ...]]) -> tuple[list[tuple[int, Plan, list[int]]], Counts]:
         """The plans of a Deployment and its ReplicaSets, each with the indexes of its pods, as if no two pods shared a node."""
         workload, objects, codes = key
-        plans, counts = [], []
+        plans = []
+        counts = []
         for position, number in enumerate(objects[1:], 1):
             uid = self._controllers.objects[number]["metadata"]["uid"]
             indexes = [index for index, pod in enumerate(codes) if self._uids[pod] == uid and pod & PHASE < TERMINATING]
@@ -216,7 +223,8 @@ class Reconciling:
 
     def admitted(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> tuple[Sequence[Operation], str]:
         """The operations without the creations that are rejected, and the first reason. A StatefulSet gives up at that one."""
-        world, created = self._world, [each for each in operations if isinstance(each, Creation)]
+        world = self._world
+        created = [each for each in operations if isinstance(each, Creation)]
         if not created:
             return operations, ""
         is_limited = world.group.workloads[reconcile.workload].ref.namespace in world.group.limited

@@ -72,7 +72,8 @@ def is_attached_elsewhere(world: World, state: State, node: int, pod: int) -> bo
 
 def _rejection(world: World, state: State, node: int, pod: int) -> str:
     others = world.hosts.changed(state, [PodChange(None, node, pod, node, GONE)]).nodes[node]
-    info, node_info = world.scheduling.pod_info(pod, node), world.scheduling.node_info(node, others)
+    info = world.scheduling.pod_info(pod, node)
+    node_info = world.scheduling.node_info(node, others)
     world.crowding.require_depth(state.nodes, spare=1)
     found = rejection(info, node_info)
     if found is None:

@@ -54,7 +54,9 @@ class Named(NamedTuple):
 
 def first_state(world: World) -> tuple[State, list[Named]]:
     """The state before the first step, and the names of its pods."""
-    topology, workloads, pods = world.topology, [], []
+    topology = world.topology
+    workloads = []
+    pods = []
     for number in range(len(world.group.workloads)):
         objects, own = _of_workload(world, number)
         workloads.append(objects)
@@ -62,7 +64,8 @@ def first_state(world: World) -> tuple[State, list[Named]]:
     nodes = [world.hosts.numbers[Host(UNREACHABLE)] if is_down(each) else 0 for each in topology.nodes]
     state = State(tuple(nodes), (), tuple(workloads), ((),) * len(topology.zones), is_pruned=len(world.scope.stages) == 1)
     state = world.hosts.changed(state, [PodChange(None, NOWHERE, GONE, each.place, each.pod) for each in pods])
-    claims, placed = world.inventory.storage.claims, set()
+    claims = world.inventory.storage.claims
+    placed = set()
     for _, pod, place in [each for each in pods if each.pod & PHASE >= STARTING]:
         new = [each for each in world.templates.of(pod).claims if each not in placed and claims[each].reach != "anywhere"]
         placed.update(new)
@@ -104,10 +107,12 @@ def _revised(
     world: World, number: int, before: Objects, version: Version, pods: list[Json], replicas: int
 ) -> tuple[Objects, list[int]]:
     """The objects of a workload when its controller has seen a version, and the pod that it creates for each of a dump."""
-    controllers, templates = world.controllers, world.templates
+    controllers = world.controllers
+    templates = world.templates
     objects = controllers.applied(number, before, version)
     values = [controllers.objects[each] for each in objects]
-    owner, kind = values[0], values[0]["kind"]
+    owner = values[0]
+    kind = values[0]["kind"]
     if kind == "Deployment":
         view = view_of(values)
         step = create_newest(view, rollout_of(owner, values[1:]), replicas, NOW)
@@ -140,14 +145,16 @@ def _revised(
 
 def _as_found(world: World, value: Json, pod: int, *, is_new: bool = False) -> Iterator[Named]:
     """A pod in its present phase, unless its node is not in the input. One that is broken now stays so."""
-    name, node = value["metadata"]["name"], value["spec"].get("nodeName")
+    name = value["metadata"]["name"]
+    node = value["spec"].get("nodeName")
     if not node:
         place = world.topology.number.get(target_of(value)) if world.templates.of(pod).is_daemon else NOWHERE
         yield from [Named(name, in_phase(pod, PENDING), place)] if place is not None and not is_deleted(value) else ()
         return
     if node not in world.topology.number:
         return
-    place, status = world.topology.number[node], value.get("status") or {}
+    place = world.topology.number[node]
+    status = value.get("status") or {}
     containers = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
     reasons = [each["state"]["waiting"].get("reason") for each in containers if (each.get("state") or {}).get("waiting")]
     waits_for_others = world.templates.of(pod).needs != NO_NEEDS and not is_ready(value) and not reasons

@@ -39,8 +39,12 @@ class Budgets:
     def __init__(
         self, budgets: Sequence[Json], api: Api, templates: Templates, controllers: Controllers, hosts: Hosts, effort: Effort
     ) -> None:
-        self._budgets, self._api, self._templates, self._controllers = budgets, api, templates, controllers
-        self._hosts, self._effort = hosts, effort
+        self._budgets = budgets
+        self._api = api
+        self._templates = templates
+        self._controllers = controllers
+        self._hosts = hosts
+        self._effort = effort
         self._statuses, self._evictions = Memo(self._counted), Memo(self._evicted)
         self._as_counted = Memo(self._counted_as)
 

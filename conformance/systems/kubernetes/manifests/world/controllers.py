@@ -94,7 +94,9 @@ class Controllers:
     """The controllers of a group's workloads."""
 
     def __init__(self, workloads: Sequence[Workload], templates: Templates, effort: Effort) -> None:
-        self._workloads, self._templates, self._effort = workloads, templates, effort
+        self._workloads = workloads
+        self._templates = templates
+        self._effort = effort
         self.objects: list[Json] = []
         self._numbers: dict[str, int] = {}
         self._ties: list[tuple[Sequence[Any], int]] = []
@@ -181,7 +183,8 @@ class Controllers:
 
     def _reconciled(self, workload: int, values: list[Json], position: int, pods: list[Json], nodes: Sequence[Json] = ()) -> Plan:
         self._effort.spend(CALL + 2 * len(pods) + len(nodes))
-        view, controller = view_of([*values, *pods, *nodes]), self._by_kind[values[position]["kind"]]
+        view = view_of([*values, *pods, *nodes])
+        controller = self._by_kind[values[position]["kind"]]
         self._ties = []
         step = controller.reconcile(view, None, key_of(values[position]), NOW)
         return self.planned(controller.name, step, workload, values, position, view, pods)
@@ -233,7 +236,8 @@ class Controllers:
 
     def _updated(self, values: list[Json], new: Json) -> list[Update]:
         position = [ref_of(each) for each in values].index(ref_of(new))
-        old, values[position] = values[position], new
+        old = values[position]
+        values[position] = new
         if _kept(old) == _kept(new):
             return []
         before, after = [each.get("spec", {}).get("replicas") for each in (old, new)]

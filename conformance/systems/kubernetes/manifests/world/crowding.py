@@ -42,7 +42,10 @@ class Crowding:
     """Compares what rivals weigh with what it costs to fill nodes."""
 
     def __init__(self, capacity: Capacity, topology: Topology, hosts: Hosts, mode: Mode, peak: int) -> None:
-        self._capacity, self._topology, self._hosts, self.mode = capacity, topology, hosts, mode
+        self._capacity = capacity
+        self._topology = topology
+        self._hosts = hosts
+        self.mode = mode
         self._peak = peak
         self.doubts = Doubts()
         self._costs = Memo(self._sorted_costs)
@@ -88,7 +91,8 @@ class Crowding:
 
         Terminating pods only delay it, unless it can preempt.
         """
-        request, capacity = request_of(pod), self._capacity
+        request = request_of(pod)
+        capacity = self._capacity
         own = capacity.weight([capacity.own_request], request) * (self._peak if self._may_preempt(pod) else present)
         if sum(max(0, cost) for block in blocks for cost in self._costs[block, request]) <= capacity.rival_weight[request] + own:
             raise NeedsNodes
@@ -102,7 +106,9 @@ class Crowding:
 
     def _may_be_full(self, pod: PodInfo, nodes: Sequence[NodeInfo]) -> bool:
         """In a symmetric state these may be any nodes of their blocks, so the cheapest ones count."""
-        request, capacity, topology = request_of(pod), self._capacity, self._topology
+        request = request_of(pod)
+        capacity = self._capacity
+        topology = self._topology
         taken: dict[int, list[float]] = {}
         for node in nodes:
             block = topology.block_of[topology.number[node.name]]

@@ -23,7 +23,9 @@ class Endpoints:
     """The endpoints of the Services of a group."""
 
     def __init__(self, group: Group, templates: Templates, hosts: Hosts) -> None:
-        self._services, self._templates, self._hosts = group.services, templates, hosts
+        self._services = group.services
+        self._templates = templates
+        self._hosts = hosts
         self._numbers = {ref_of(each): number for number, each in enumerate(group.services)}
         self._served = Memo(self._find_served)
 
@@ -55,7 +57,9 @@ class Gates:
     """
 
     def __init__(self, inventory: Inventory, group: Group, endpoints: Endpoints, *, is_only_installed: bool) -> None:
-        self._inventory, self._group, self._endpoints = inventory, group, endpoints
+        self._inventory = inventory
+        self._group = group
+        self._endpoints = endpoints
         self._is_registered = is_only_installed or inventory.is_dump
         self._intercepted = Memo(self._find_intercepted)
 
@@ -73,7 +77,8 @@ class Gates:
     def _find_intercepted(self, key: tuple[Webhook, Template | int]) -> set[Operation]:
         webhook, subject = key
         if isinstance(subject, Template):
-            workload, pod = self._group.workloads[subject.workload], subject.body
+            workload = self._group.workloads[subject.workload]
+            pod = subject.body
         else:
             workload = self._group.workloads[subject]
             pod = dict(self._inventory.samples[workload][-1].object)

@@ -117,8 +117,13 @@ class Scheduling:
         crowding: Crowding,
         effort: Effort,
     ) -> None:
-        self._inventory, self._group, self._templates, self._hosts = inventory, group, templates, hosts
-        self._topology, self._crowding, self._effort = topology, crowding, effort
+        self._inventory = inventory
+        self._group = group
+        self._templates = templates
+        self._hosts = hosts
+        self._topology = topology
+        self._crowding = crowding
+        self._effort = effort
         self._without_room = _profile("any", has_room=False)
         self._profile = self._without_room if crowding.mode == "merged" else _profile(inventory.problem.scores)
         self._namespaces = inventory.api.namespaces()
@@ -181,9 +186,12 @@ class Scheduling:
         return Outlook({}, True, tuple(preemptions), loses, decision.message)
 
     def _situation(self, question: Question, numbers: Sequence[int]) -> tuple[PodInfo, Snapshot]:
-        names, hosts, claims = self._topology.names, self._hosts.all, self._templates.of(question.pod).claims
+        names = self._topology.names
+        hosts = self._hosts.all
+        claims = self._templates.of(question.pod).claims
         place = next((node for node, each in enumerate(question.seen) if each < 0), NOWHERE)
-        pod, pins = self._pods[question.pod, place, -1], [*question.pins]
+        pod = self._pods[question.pod, place, -1]
+        pins = [*question.pins]
         nominated: dict[str, tuple[PodInfo, ...]] = {}
         for node, number in enumerate(numbers):
             if number:
@@ -198,7 +206,9 @@ class Scheduling:
 
     def _objects_for(self, key: tuple[Template, Pins, tuple[tuple[int, str], ...], Statuses]) -> Objects:
         template, pins, given, statuses = key
-        storage, claims, volumes = self._inventory.storage, [], {}
+        storage = self._inventory.storage
+        claims = []
+        volumes = {}
         for number in template.claims:
             claim = storage.claims[number]
             name = dict(given).get(number) or claim.object["spec"].get("volumeName")

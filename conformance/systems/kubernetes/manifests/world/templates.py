@@ -85,7 +85,8 @@ class Templates:
     """The templates of a group, numbered as they are met."""
 
     def __init__(self, inventory: Inventory, group: Group) -> None:
-        self._inventory, self._group = inventory, group
+        self._inventory = inventory
+        self._group = group
         self.all: list[Template] = []
         self._numbers: dict[tuple[int, str], int] = {}
         self._stuck: dict[tuple[int, int], int] = {}
@@ -122,7 +123,9 @@ class Templates:
         """The pod that a controller creates with this request, pending."""
         key = workload, json.dumps(body)
         if key not in self._numbers:
-            namespace, api, whole = owner["metadata"]["namespace"], self._inventory.api, self.unabridged(body)
+            namespace = owner["metadata"]["namespace"]
+            api = self._inventory.api
+            whole = self.unabridged(body)
             admitted = api.admitted(namespace, whole)
             pod = whole | {"metadata": whole["metadata"] | {"namespace": namespace}} if isinstance(admitted, str) else admitted
             template = self._template(workload, pod, whole, owner, source_of(body))
@@ -149,7 +152,8 @@ class Templates:
 
     def _object(self, pod: int, node: str, index: int) -> Json:
         """A pod as controllers and the scheduler see it. `index` tells it from equal ones."""
-        template, phase = self.of(pod), pod & PHASE
+        template = self.of(pod)
+        phase = pod & PHASE
         name = template.name or f"{pod}/{node}/{index}"
         metadata = template.pod["metadata"] | {"name": name, "uid": name, "resourceVersion": "1", "creationTimestamp": LONG_AGO}
         spec = template.pod["spec"]
@@ -167,7 +171,8 @@ class Templates:
         return len(self.all) - 1 << TEMPLATE
 
     def _template(self, workload: int, pod: Json, body: Json, owner: Json | None, source: str) -> Template:
-        group, storage = self._group, self._inventory.storage
+        group = self._group
+        storage = self._inventory.storage
         info = PodInfo(pod | {"metadata": pod["metadata"] | {"name": "any"}})
         kind = group.workloads[workload].ref.kind
         claims = tuple([storage.number(info.namespace, name) for name in claim_names(info)])

@@ -53,7 +53,8 @@ class Topology:
     """Nodes are numbered zone by zone, and block by block."""
 
     def __init__(self, nodes: Sequence[Json], capacity: Capacity, likeness: Likeness) -> None:
-        self._capacity, self._likeness = capacity, likeness
+        self._capacity = capacity
+        self._likeness = likeness
         self._is_hostname_unique = len({each["metadata"]["labels"][HOSTNAME] for each in nodes}) == len(nodes)
         keyed = [(self._zone(each), self._kind(each, number), number) for number, each in enumerate(nodes)]
         self.nodes: list[Json] = []
@@ -90,11 +91,13 @@ class Topology:
         """The one state that stands for all that are symmetric to this one."""
         if not self._blocks and not self._alike:
             return state
-        nodes, zones = self.sorted_in_blocks(state.nodes), [*state.zones]
+        nodes = self.sorted_in_blocks(state.nodes)
+        zones = [*state.zones]
         for alike in self._alike:
             contents = sorted([(nodes[span], zones[zone]) for zone, span in alike])
             for (zone, span), (hosts, claims) in zip(alike, contents, strict=True):
-                nodes[span], zones[zone] = hosts, claims
+                nodes[span] = hosts
+                zones[zone] = claims
         return State(tuple(nodes), state.waiting, state.workloads, tuple(zones), *state[4:])
 
     def distinct(self, state: State) -> list[int]:
@@ -118,7 +121,9 @@ class Topology:
 
     def _kind(self, node: Json, number: int) -> str:
         """Equal for nodes of a zone that the group cannot tell apart."""
-        words, name, labels = self._likeness.words, node["metadata"]["name"], node["metadata"]["labels"]
+        words = self._likeness.words
+        name = node["metadata"]["name"]
+        labels = node["metadata"]["labels"]
         if words is None or name in words or labels[HOSTNAME] in words or not self._is_hostname_unique:
             return f"{number:09}"
         # Gt and Lt tell numbers apart without naming them. All labels but these two are compared below.
@@ -163,7 +168,8 @@ class Topology:
 
     def _info(self, key: tuple[int, int]) -> ObjectInfo:
         number, phase = key
-        node, seen = self.nodes[number], AS_SEEN[phase]
+        node = self.nodes[number]
+        seen = AS_SEEN[phase]
         taints = [*(node["spec"].get("taints") or ()), *[{"key": PREFIX + key, "effect": effect} for key, effect in TAINTS[seen]]]
         spec = {"taints": taints, "unschedulable": seen == CORDONED or bool(node["spec"].get("unschedulable"))}
         free = {

@@ -54,7 +54,10 @@ class Traits:
     """What the pods of a group ask for, in any version."""
 
     def __init__(self, inventory: Inventory, group: Group, stages: tuple[Stage, ...], capacity: Capacity) -> None:
-        self._inventory, self._group, self._stages, self._capacity = inventory, group, stages, capacity
+        self._inventory = inventory
+        self._group = group
+        self._stages = stages
+        self._capacity = capacity
         self._pods = [pod for workload in group.workloads for pod in inventory.samples[workload]]
         self._kinds = {each.ref.kind for each in group.workloads}
         self._events = {each for stage in stages for each in stage.events}
@@ -166,7 +169,8 @@ class Traits:
 
     def _has_plain_nodes(self) -> bool:
         """Whether all nodes are in service, and what they can take depends on no other workload."""
-        nodes, capacity = self._inventory.nodes, self._capacity
+        nodes = self._inventory.nodes
+        capacity = self._capacity
         if self._names_nodes or self._has_expiring_taints or any(node["spec"].get("unschedulable") for node in nodes):
             return False
         if len({node["metadata"]["labels"][HOSTNAME] for node in nodes}) < len(nodes):

@@ -57,7 +57,8 @@ class Scope:
     """Some workloads during an event."""
 
     def __init__(self, cluster: Cluster, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> None:
-        self.inventory, self.stages = cluster.inventory, stages
+        self.inventory = cluster.inventory
+        self.stages = stages
         self.group = cluster.relations.group(workloads, stages)
         self.capacity = Capacity(cluster.demand, workloads, stages)
         self.traits = Traits(cluster.inventory, self.group, stages, self.capacity)
@@ -69,7 +70,9 @@ class World:
     """A scope under some reductions."""
 
     def __init__(self, scope: Scope, effort: Effort, mode: Mode = "alone", reductions: Reductions = ALL, depth: int = 0) -> None:
-        self.scope, self.effort, self.reductions = scope, effort, reductions
+        self.scope = scope
+        self.effort = effort
+        self.reductions = reductions
         self.inventory, self.group, self.traits = inventory, group, traits = scope.inventory, scope.group, scope.traits
         self.is_merged = is_merged = mode == "merged"
         words = traits.words(is_hard_only=is_merged) if reductions.symmetry or is_merged else None
@@ -95,13 +98,15 @@ class World:
     @cached_property
     def terminating_max(self) -> int:
         """Pods that are replaced faster than they terminate would pile up without end. No pod is created beyond so many."""
-        nodes, stages = len(self.topology.nodes), self.scope.stages
+        nodes = len(self.topology.nodes)
+        stages = self.scope.stages
         return sum((each.peak(stages) + 1) * (nodes if each.ref.kind == "DaemonSet" else 1) for each in self.group.workloads)
 
     @cached_property
     def former_budgets(self) -> Budgets:
         """The budgets with the selectors that they had before the change."""
-        selectors, budgets = self.inventory.former_selectors, []
+        selectors = self.inventory.former_selectors
+        budgets = []
         for each in self.group.budgets:
             selector = selectors.get(ref_of(each), each["spec"].get("selector"))
             budgets.append(each | {"spec": each["spec"] | {"selector": selector}})

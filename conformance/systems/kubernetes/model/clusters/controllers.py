@@ -52,7 +52,8 @@ from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.tokens import tokens
 
-REPLICA_SET, STATEFUL_SET = REPLICA_SETS.path(DEFAULT, "web"), STATEFUL_SETS.path(DEFAULT, "web")
+REPLICA_SET = REPLICA_SETS.path(DEFAULT, "web")
+STATEFUL_SET = STATEFUL_SETS.path(DEFAULT, "web")
 
 
 def run(bugs: Bugs, controller: Controller, **faults: Any) -> Manager:

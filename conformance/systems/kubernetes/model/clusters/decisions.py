@@ -185,7 +185,8 @@ def claim_of_another(bugs: Bugs) -> Cluster:
     """A claim is in use that only one pod may use. Another namespace has a pod with a claim of the same name."""
 
     def claim(namespace: str) -> tuple[Sent, ...]:
-        size, modes = {"storage": "1Gi"}, ["ReadWriteOncePod"]
+        size = {"storage": "1Gi"}
+        modes = ["ReadWriteOncePod"]
         disk = {"driver": "example.com", "volumeHandle": namespace}
         holder = {"namespace": namespace, "name": "data"}
         volume = {"accessModes": modes, "capacity": size, "csi": disk, "claimRef": holder}

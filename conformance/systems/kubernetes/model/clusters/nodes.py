@@ -43,8 +43,10 @@ from kubeproof.impl.controllers.node_lifecycle import LEASE_NAMESPACE, node_life
 from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 
-NODE, POD = NODES.path("", "n"), PODS.path(DEFAULT, "p")
-GRACE_S, STEP_S = 15, 10
+NODE = NODES.path("", "n")
+POD = PODS.path(DEFAULT, "p")
+GRACE_S = 15
+STEP_S = 10
 TIMES = OPTIONS._replace(node_monitor_grace_period=GRACE_S, node_monitor_period=5)
 TAINT = {"key": "x", "effect": "NoExecute"}
 

@@ -63,7 +63,8 @@ def _condition(type_: str, reason: str, message: str) -> Object:
 
 def _setup() -> Iterator[Sent]:
     """A Deployment with one pod that is available. All controllers have reported that, and have nothing to do."""
-    strategy, selector = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}, {"matchLabels": LABELS}
+    strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    selector = {"matchLabels": LABELS}
     spec = {"replicas": 1, "selector": selector, "template": _template("app:1"), "strategy": strategy}
     yield ACCOUNT
     yield new(DEPLOYMENTS, "web", metadata={"annotations": REVISION}, spec=spec)

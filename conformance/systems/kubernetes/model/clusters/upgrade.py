@@ -14,7 +14,8 @@ from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES, Le
 from kubeproof.conformance.systems.kubernetes.model.programs import Done, Program, Work
 
 MASTERS = tuple([f"master {number}" for number in range(3)])
-SERVER, MANAGER = "API server", "controller manager"
+SERVER = "API server"
+MANAGER = "controller manager"
 
 
 class Version(NamedTuple):

@@ -89,8 +89,10 @@ class _Session(View):
 
     def __init__(self, ask: Ask, node: str = "") -> None:
         super().__init__()
-        self._ask, self._node = ask, node
-        self.now, self.has_changed = NOW, False
+        self._ask = ask
+        self._node = node
+        self.now = NOW
+        self.has_changed = False
 
     def get(self, resource: Resource, key: tuple[str, str]) -> Object | None:
         return self._lease(key[1]) if resource == LEASES else next(iter(self.select(resource, by_name, key[1])), None)
@@ -134,7 +136,8 @@ class _Session(View):
 
 def reconcile(controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, has_timeouts: bool = True) -> End:
     """Let a controller of kube-controller-manager sync a key. Without timeouts it does so once, at the time of the clock."""
-    workers, session = Workers([controller], bugs), _Session(ask)
+    workers = Workers([controller], bugs)
+    session = _Session(ask)
     if not has_timeouts:
         session.now = next((clock.value["time"] for clock in ask(Select(CLOCKS, everything, None))), NOW)
     session.run(workers, key, "kube-controller-manager", WAITS_MAX if has_timeouts else 0)
@@ -145,7 +148,8 @@ def reconcile(controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, ha
 
 def monitor_nodes(controller: Controller, ask: Ask) -> End:
     """Let the node lifecycle controller, which has known all nodes while they were healthy, watch them for a grace period."""
-    session, workers = _Session(ask), Workers([controller], Bugs(own_writes_not_awaited=True))
+    session = _Session(ask)
+    workers = Workers([controller], Bugs(own_writes_not_awaited=True))
     for node in session.all(NODES):
         healthy = node | {"spec": {}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}
         workers.view.put(NODES, Key("", node["metadata"]["name"]), healthy)
@@ -157,7 +161,8 @@ def monitor_nodes(controller: Controller, ask: Ask) -> End:
 
 def report_node(node: str, ask: Ask) -> End:
     """Let a kubelet report the status of its node."""
-    session, workers = _Session(ask, node), Workers([heartbeats(Machine(node, 1, CAPACITY))], NO_BUGS)
+    session = _Session(ask, node)
+    workers = Workers([heartbeats(Machine(node, 1, CAPACITY))], NO_BUGS)
     workers.view = session
     for _ in answered(workers.work_on(0, Key("", node), NOW, f"kubelet/{node}"), session.send):
         pass
@@ -166,7 +171,8 @@ def report_node(node: str, ask: Ask) -> End:
 
 def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> End:
     """Let a kubelet, which may have restarted, sync a pod."""
-    machine, session = _machine(node, ask(Select(CONTAINERS, by_node, node))), _Session(ask, node)
+    machine = _machine(node, ask(Select(CONTAINERS, by_node, node)))
+    session = _Session(ask, node)
     controller = pods_controller(machine, bugs)
     pod = next((each for each in session.select(PODS, by_node, node) if each["metadata"]["uid"] == uid), None)
     if pod is not None or uid in controller.starts:
@@ -220,7 +226,8 @@ def schedule(name: str, node: str, ask: Ask) -> End:
 
     It is the scheduler as released, which takes a binding without a response for one that has failed.
     """
-    session, scheduler = _Session(ask), Scheduler(bugs=AS_RELEASED)
+    session = _Session(ask)
+    scheduler = Scheduler(bugs=AS_RELEASED)
     others: Iterable[Any] = [
         each.value | {"metadata": {"namespace": "default", "name": f"placed-{number}", "uid": f"placed-{number}"}}
         for number, each in enumerate(ask(PLACED))

@@ -31,11 +31,13 @@ class Dialogue(Generic[Result]):
     """A function that depends on nothing but the answers to its questions, and does not return None."""
 
     def __init__(self, function: Callable[[Ask], Result]) -> None:
-        self._function, self._first = function, _Turn()
+        self._function = function
+        self._first = _Turn()
 
     def __call__(self, ask: Ask) -> Result:
         """Ask each of the function's questions once, in their order, and return its result."""
-        turn, answers = self._first, []
+        turn = self._first
+        answers = []
         while turn.question is not None:
             answers.append(ask(turn.question))
             turn = turn.after(answers[-1])

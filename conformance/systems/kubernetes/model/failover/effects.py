@@ -64,7 +64,8 @@ class Effect:
 def effect_of(exchanges: tuple[Exchange, ...] = (), outside: tuple[Change, ...] = ()) -> Effect:
     """Return the effect of writes and other changes."""
     writes = [each for each in exchanges if each.has_changed]
-    removed, last = set[Item](), dict[str, Item | None]()
+    removed = set[Item]()
+    last = dict[str, Item | None]()
     for before, after in (*[(each.before, each.served.after) for each in writes], *outside):
         if before is not None:
             removed.add(before)
@@ -98,7 +99,9 @@ class Outcomes:
     def __init__(
         self, removals: Callable[[Items], tuple[Effect, ...]] | None, *, has_symmetry: bool, keeps_counted: bool
     ) -> None:
-        self._removals, self._has_symmetry, self._keeps_counted = removals, has_symmetry, keeps_counted
+        self._removals = removals
+        self._has_symmetry = has_symmetry
+        self._keeps_counted = keeps_counted
         self._plain, self._named = cache(applied), cache(self._renamed)
         self._known: dict[Items, Items] = {}
 
@@ -134,7 +137,9 @@ def _split(items: Items) -> tuple[Items, Items]:
 
 
 def _breaches(exchange: Exchange) -> Iterator[str]:
-    request, before, after = exchange.request, exchange.before, exchange.served.after
+    request = exchange.request
+    before = exchange.before
+    after = exchange.served.after
     if before is None:
         return
     if before.node and after is not None and after.node != before.node:

@@ -31,8 +31,15 @@ from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGE
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
 from kubeproof.conformance.systems.kubernetes.model.leadership import Leases, acquired
 
-CRASH, PAUSE, PARTITION = "crash", "pause", "partition"
-API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE, NONE = "apiserver", "etcd-leader", "machine", "restore", "node", "none"
+CRASH = "crash"
+PAUSE = "pause"
+PARTITION = "partition"
+API_SERVER = "apiserver"
+ETCD_LEADER = "etcd-leader"
+MACHINE = "machine"
+RESTORE = "restore"
+NODE = "node"
+NONE = "none"
 NAMES = CRASH, PAUSE, PARTITION, API_SERVER, ETCD_LEADER, MACHINE, RESTORE, NODE, NONE
 STACKED, EXTERNAL = TOPOLOGIES = "stacked", "external"
 LEADERS = {MANAGER: Task("replicasets", NAME), SCHEDULER: Task(SCHEDULER)}
@@ -46,11 +53,15 @@ class Faults:
     """Makes the moves of one kind of fault."""
 
     def __init__(self, steps: Steps, fault: str, masters: int, etcd: str) -> None:
-        self._steps, self.fault, self._masters, self._etcd = steps, fault, masters, etcd
+        self._steps = steps
+        self.fault = fault
+        self._masters = masters
+        self._etcd = etcd
 
     def moves(self, state: State) -> Iterator[Move]:
         """Yield the faults that can happen in a state."""
-        fault, after = self.fault, spent(state, FAULTS)
+        fault = self.fault
+        after = spent(state, FAULTS)
         if fault in (NODE, NONE) or (fault == PAUSE and self._masters == 1):
             return
         if after is None:
@@ -146,7 +157,8 @@ def takes_over() -> bool:
     locks: Any = leases.initial()
     has_acquired = False
     for identity in ("leader", "standby"):
-        election, answer = acquired(identity, 0), None
+        election = acquired(identity, 0)
+        answer = None
         try:
             while True:
                 locks, answer, _ = leases.serve(locks, cast(Any, election.send(answer).request))

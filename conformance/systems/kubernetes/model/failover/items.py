@@ -24,8 +24,10 @@ LATEST, OUTDATED = '"resourceVersion": "2"', '"resourceVersion": "1"'
 """Versions are only compared with the stored one, so there are two."""
 CONTAINERS, OUTAGES, CLOCKS = NOT_STORED = "containers", "outages", "clocks"
 """Collections outside of etcd: what runs on the nodes, the nodes whose kubelets reach no API server, and a CronJob's time."""
-CLAIMS, BUDGETS = "persistentvolumeclaims", "poddisruptionbudgets"
-OLD, NEW = "app:1", "app:2"
+CLAIMS = "persistentvolumeclaims"
+BUDGETS = "poddisruptionbudgets"
+OLD = "app:1"
+NEW = "app:2"
 NOW = START + 3600
 """Stored times are START, so by now every backoff has ended. Only those of schedules and evictions are kept."""
 _TIME = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
@@ -138,7 +140,8 @@ def shared(value: Shared) -> Shared:
 
 def stored(value: Object, token: str) -> Item:
     """Return the item of an object that the API server has stored. A pod gets this token."""
-    kind, metadata = value["kind"], dict(value["metadata"])
+    kind = value["kind"]
+    metadata = dict(value["metadata"])
     metadata.pop("managedFields", None)
     if metadata.pop("generateName", None) and "hostname" not in value["spec"]:  # a StatefulSet gives both, and the name
         metadata["name"] = token

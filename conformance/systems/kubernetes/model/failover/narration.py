@@ -52,7 +52,8 @@ def narrate(
     moves: Callable[[State], list[Move]], masters: int, etcd: str, fault: str, path: Sequence[tuple[tuple[Local, ...], Action]]
 ) -> list[Narrated]:
     """Word each step of a path."""
-    narrator, found = _Narrator(masters, etcd, fault), []
+    narrator = _Narrator(masters, etcd, fault)
+    found = []
     for (state,), action in path:
         event = action.taken[0].cause
         assert isinstance(state, State)
@@ -73,7 +74,9 @@ class _Narrator:
     """Knows the names of pods, nodes and leaders at a point of a path."""
 
     def __init__(self, masters: int, etcd: str, fault: str) -> None:
-        self._masters, self._etcd, self._fault = masters, etcd, fault
+        self._masters = masters
+        self._etcd = etcd
+        self._fault = fault
         self._names: dict[str, str] = {}
         self._numbers = count(1)
         self._terms = {MANAGER: 0, SCHEDULER: 0}
@@ -91,7 +94,8 @@ class _Narrator:
         if (idle := move.after.past.idle) and not state.past.idle:
             text += f"; no event requeues {_KINDS[idle.kind]} {idle.name}"
         text += "".join([f"; then {_removed(each)}" for each in move.removals])
-        actor, text = self._named(actor), self._named(text)
+        actor = self._named(actor)
+        text = self._named(text)
         step = self._transcript.start_step(state, move, process)
         for renaming in filter(None, move.renamings):
             self._names = {new: self._name(old) for old, new in renaming.items()}
@@ -107,7 +111,8 @@ class _Narrator:
 
     def _worded(self, state: State, move: Move) -> tuple[str, str]:
         assert move.effect is not None
-        process, subject = self._process(move.task, move.holder), self._subject(move.task, move.holder)
+        process = self._process(move.task, move.holder)
+        subject = self._subject(move.task, move.holder)
         writes = [*map(_of_containers, move.effect.outside)] if move.task.kind == KUBELET else []
         writes += _writes(move.effect.exchanges)
         did = sentence(subject, filter(None, writes))
@@ -175,9 +180,11 @@ class _Narrator:
         return f"{cause}; its Lease expires, and {'it restarts as' if new == old else f'{new} becomes'} leader"
 
     def _unanswered(self, move: Move, did: str, state: State) -> tuple[str, str]:
-        actor, cause = "apiserver", "an API server is lost, and its clients reconnect to one that may lag"
+        actor = "apiserver"
+        cause = "an API server is lost, and its clients reconnect to one that may lag"
         if move.name == faults.ETCD_LEADER:
-            actor, cause = "etcd", "etcd elects a new leader"
+            actor = "etcd"
+            cause = "etcd elects a new leader"
         elif move.after.past.lost_machines > state.past.lost_machines:
             member = " and its member of etcd" if self._etcd == faults.STACKED else ""
             cause = f"a control-plane node is lost with its API server{member}"
@@ -218,7 +225,8 @@ class _Narrator:
 def _writes(exchanges: Iterable[Exchange]) -> Iterator[Clause | None]:
     """Yield the writes that have changed an object, and those that have failed."""
     for each in exchanges:
-        request, code = request_of(each.request), each.served.code
+        request = request_of(each.request)
+        code = each.served.code
         before, after = (one.value if one else None for one in (each.before, each.served.after))
         if code == NO_RESPONSE.code:
             write = sentences.of_change(before, after) if each.has_changed else sentences.of_request(request)

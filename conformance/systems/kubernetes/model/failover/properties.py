@@ -108,7 +108,8 @@ HAZARDS = {
     ),
 }
 PREVENTIONS = {name: each.prevention for name, each in HAZARDS.items()}
-CONVERGES, KEEPS_WRITES = "no_lost_pod", "no_lost_write"
+CONVERGES = "no_lost_pod"
+KEEPS_WRITES = "no_lost_write"
 
 
 def preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:

@@ -92,7 +92,8 @@ class Api(Alone):
 
     def _renamed(self, request: Item, before: Item | None, token: str) -> Served:
         """Serve a request about an object. If it creates a pod, that has this token."""
-        there, counts = {token: NEW}, Counter[str]()
+        there = {token: NEW}
+        counts = Counter[str]()
         for each in dict.fromkeys((*(before.tokens if before else ()), *request.tokens)):
             kind = each.partition("-")[0]
             there[each] = f"{kind}-{counts[kind]}"

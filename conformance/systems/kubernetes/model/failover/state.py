@@ -106,7 +106,8 @@ def missed(cached: Items, current: Items) -> int:
 @cache
 def outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
     """Return the delays after the objects with these keys have changed, and whether that may end one or take it out of bounds."""
-    keys, collections = {each.key for delay in delays for each in delay.items}, {key.partition("/")[0] for key in changed}
+    keys = {each.key for delay in delays for each in delay.items}
+    collections = {key.partition("/")[0] for key in changed}
     is_touched = not keys.isdisjoint(changed) or any(each.holder == BACKUP or each.collection in collections for each in delays)
     return shared(tuple([_outdated(each, changed) for each in delays])), is_touched
 

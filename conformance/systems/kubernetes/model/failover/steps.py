@@ -49,9 +49,16 @@ from kubeproof.conformance.systems.kubernetes.model.users import send
 from kubeproof.impl.client.requests import NODES
 from kubeproof.impl.controllers.job import is_finished
 
-FAULTS, DELAYS = "faults", "delays"
-SYNC, BEGIN, STALE, CATCH_UP, ARRIVE, EXIT = "sync", "begin a sync", "stale sync", "catch up", "late request", "exit"
-DISCONNECT, RECONNECT = "disconnect", "reconnect"
+FAULTS = "faults"
+DELAYS = "delays"
+SYNC = "sync"
+BEGIN = "begin a sync"
+STALE = "stale sync"
+CATCH_UP = "catch up"
+ARRIVE = "late request"
+EXIT = "exit"
+DISCONNECT = "disconnect"
+RECONNECT = "reconnect"
 TICK = "scheduled time"
 SCHEDULED_TIMES = 2
 A_USER = Task(USER)
@@ -110,7 +117,8 @@ class Steps:
 
     def first_objects(self) -> Items:
         """Return the nodes and the workload, whose pods may run already."""
-        workload, items = self.settings.workload, Items()
+        workload = self.settings.workload
+        items = Items()
         status = {"allocatable": CAPACITY, "conditions": READY}
         requests = workload.create(self.settings.replicas)
         for name in [f"node-{number}" for number in range(self.settings.nodes)]:
@@ -166,7 +174,9 @@ class Steps:
 
     def taken(self, move: Move, kept: Delay | None = None) -> Move:
         """Complete a move: apply its effect to `after`. Like `kept`, requests that it has `begun` follow its own writes."""
-        state, effect, begun = move.after, move.effect, move.begun
+        state = move.after
+        effect = move.effect
+        begun = move.begun
         assert effect is not None
         if begun is not None:
             delays, kept = (state.delays, begun) if begun.is_in_flight else ((*state.delays, begun), kept)
@@ -181,8 +191,12 @@ class Steps:
         self, state: State, effect: Effect, outcome: Outcome, kept: Delay | None = None, has_begun: bool = False
     ) -> tuple[State, tuple[Renaming | None, ...], str | None]:
         """Return the state after an effect, the renamings to it, and the bound that it exceeds."""
-        delays, left, past = state.delays, state.left, state.past
-        renaming, same, beyond = outcome.renaming, None, None
+        delays = state.delays
+        left = state.left
+        past = state.past
+        renaming = outcome.renaming
+        same = None
+        beyond = None
         if delays or kept:
             delays, is_touched = states.outdated(delays, effect.changed)
             delays, renaming = states.carried((*delays, kept) if kept else delays, renaming)
@@ -222,7 +236,8 @@ class Steps:
 
     def _live(self, delays: Delays, items: Items) -> tuple[Delays, str | None]:
         """Return the delays that can still change these objects, and the bound that they exceed. A failure ends a sync."""
-        live, beyond = [], None
+        live = []
+        beyond = None
         for delay in delays:
             if delay.is_in_flight:
                 requests = tuple(takewhile(partial(self._may_succeed, items), delay.items))
@@ -268,7 +283,8 @@ class Steps:
 
     def _paid(self, items: Items, left: Left) -> tuple[tuple[tuple[str, str | None, Effect, Left], ...], tuple[Move, ...]]:
         """Return the operations that the budgets allow, each with what is left then, and the moves that they do not allow."""
-        affordable, others = [], []
+        affordable = []
+        others = []
         for name, costs, effect in self._operations(items):
             if costs is None or costs == UPDATES:
                 affordable.append((name, costs, effect, left))

@@ -15,7 +15,8 @@ from typing import Any
 from kubeproof.conformance.systems.kubernetes.model.failover.items import Item, Items, Renaming
 
 AUTOMORPHISMS_MAX = 48
-BY_KEY, BY_SHAPE = attrgetter("key"), attrgetter("shape")
+BY_KEY = attrgetter("key")
+BY_SHAPE = attrgetter("shape")
 
 
 def canonical(items: Sequence[Item]) -> tuple[Items, Renaming]:

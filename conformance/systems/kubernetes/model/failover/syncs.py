@@ -45,8 +45,13 @@ from kubeproof.impl.controllers.pods import is_deleted
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
 from kubeproof.impl.node.bugs import Bugs as NodeBugs
 
-MANAGER, SCHEDULER, KUBELET, USER = "controller-manager", "scheduler", "kubelet", "user"
-NODE_MONITOR, EVICTION, HEARTBEAT = "node lifecycle", "taint eviction", "heartbeat"
+MANAGER = "controller-manager"
+SCHEDULER = "scheduler"
+KUBELET = "kubelet"
+USER = "user"
+NODE_MONITOR = "node lifecycle"
+EVICTION = "taint eviction"
+HEARTBEAT = "heartbeat"
 RELEASE = "release"
 """The Job controller's key for a pod that no Job counts any more."""
 NO_RESPONSE = Served(504, Item.of({"kind": "Status", "message": "its outcome is unknown"}), None)
@@ -89,7 +94,8 @@ class Syncs:
     """Runs the components on the objects of states."""
 
     def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
-        self._api, self._bugs = Api(bugs.of(ServerBugs()), has_scalings=has_scalings), bugs
+        self._api = Api(bugs.of(ServerBugs()), has_scalings=has_scalings)
+        self._bugs = bugs
         self._dialogue = cache(lambda task: Dialogue(partial(self._with_aliases, task)))
         self._anonymous = cache(lambda task: Dialogue(self._function(task)))
         self._exchange, self._of_tasks, self._of_nodes = cache(self._exchanged), cache(self._all), cache(self._on_nodes)
@@ -154,7 +160,8 @@ class Syncs:
 
     def _emptied(self, items: Items, pod: Item) -> tuple[Effect, ...]:
         """Return the syncs of a pod after which its node has nothing left; none if its kubelet does not get there."""
-        task, effects = Task(KUBELET, pod.uid, pod.node), list[Effect]()
+        task = Task(KUBELET, pod.uid, pod.node)
+        effects = list[Effect]()
         for _ in range(REMOVAL_SYNCS):
             for sync in self._of_tasks(_node_tasks, items):
                 if sync.task == task and not sync.effect.successes:
@@ -198,7 +205,8 @@ class Syncs:
 
     def _run_to_end(self, items: Items, task: Task, reader: _Reader, lost: Lost | None = None) -> tuple[Sync | None, End]:
         exchanges: list[Exchange] = []
-        stored, written = _by_key(items), dict[str, Item | None]()
+        stored = _by_key(items)
+        written = dict[str, Item | None]()
 
         def ask(question: Any) -> Hashable:
             if type(question) is not Item:
@@ -210,7 +218,8 @@ class Syncs:
             exchange, reply = self._exchange(question, before, len(exchanges))
             if lost is not None and lost.number == len(exchanges):
                 served = NO_RESPONSE._replace(after=exchange.served.after if lost.is_applied else before)
-                exchange, reply = Exchange(question, before, served), Reply(NO_RESPONSE, lost.is_applied)
+                exchange = Exchange(question, before, served)
+                reply = Reply(NO_RESPONSE, lost.is_applied)
             exchanges.append(exchange)
             if (after := exchange.served.after) is not before:
                 written[after.key if after else key] = after
@@ -331,7 +340,9 @@ def _cluster_tasks(items: Items) -> Iterator[Task]:
 
 def _node_tasks(items: Items) -> Iterator[Task]:
     """Yield the keys of kubelets and of evictions. While no node has failed, they concern only pods."""
-    nodes, pods, unreachable = of(items, "nodes"), of(items, "pods"), {each.name for each in of(items, OUTAGES)}
+    nodes = of(items, "nodes")
+    pods = of(items, "pods")
+    unreachable = {each.name for each in of(items, OUTAGES)}
     on_nodes = dict.fromkeys([(each.uid, each.node) for each in (*pods, *of(items, CONTAINERS)) if each.node])
     yield from (Task(KUBELET, uid, node) for uid, node in on_nodes if node not in unreachable)
     if not all(map(is_healthy, nodes)):

@@ -46,8 +46,11 @@ class Cluster:
     """The whole cluster as a single component. The argument of an event is the number of its move."""
 
     def __init__(self, steps: Steps, faults: Faults, left: Left) -> None:
-        self._steps, self._faults, self._left = steps, faults, left
-        self.settings, self.fault = steps.settings, faults.fault
+        self._steps = steps
+        self._faults = faults
+        self._left = left
+        self.settings = steps.settings
+        self.fault = faults.fault
         self._last: tuple[State | None, list[Move]] = None, []
         # Only with claims does a controller depend on objects that others change, and for which it has no event handler.
         has_claims = isinstance(self.settings.workload, StatefulSetWithClaims)
@@ -194,10 +197,8 @@ def _choose_workload(name: str, when_scaled: str, scalings: int) -> Workload:
 
 def _goes_back(bugs: ClientBugs, fault: str, masters: int) -> bool:
     """Whether a client that lists again after the fault accepts the state of an API server that lags."""
-    restarts, reconnects = (
-        fault in (of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION, of_faults.MACHINE),
-        fault in (of_faults.API_SERVER, of_faults.MACHINE),
-    )
+    restarts = fault in (of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION, of_faults.MACHINE)
+    reconnects = fault in (of_faults.API_SERVER, of_faults.MACHINE)
     return masters > 1 and (
         (restarts and at_the_start(bugs) != NEWEST_STATE) or (reconnects and after_a_break(bugs) != NEWEST_STATE)
     )

@@ -13,7 +13,8 @@ from kubeproof.impl.client.requests import PODS, Object
 
 DELETIONS, SCALINGS, UPDATES = "deletions", "scalings", "updates"
 """Budgets. That of updates has no limit, as a workload allows only one."""
-SCALE, EVICT = "scale", "evict pod"
+SCALE = "scale"
+EVICT = "evict pod"
 
 
 class Operation(NamedTuple):

@@ -29,7 +29,8 @@ from kubeproof.impl.controllers.pods import is_active, is_deleted, is_ready
 
 NAME = "web"
 DELETE, RETAIN = RETENTION_POLICIES = "Delete", "Retain"
-ORPHAN, FOREGROUND = "Orphan", "Foreground"
+ORPHAN = "Orphan"
+FOREGROUND = "Foreground"
 
 
 class Workload:

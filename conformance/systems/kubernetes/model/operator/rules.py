@@ -42,7 +42,9 @@ class Kinds:
     """The kinds that rules may name: those built in, and those that the setup, the user or the operator defines."""
 
     def __init__(self, server: Api, operator: Operator, changes: Sequence[Sent]) -> None:
-        self.server, self._operator, self._changes = server, operator, changes
+        self.server = server
+        self._operator = operator
+        self._changes = changes
 
     def folder(self, rule: Rule, name: str) -> str:
         """Where the objects of a kind are stored. Raises InvalidInput."""

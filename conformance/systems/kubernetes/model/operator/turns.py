@@ -26,7 +26,9 @@ from kubeproof.conformance.systems.kubernetes.model.programs import (
     Suspended,
 )
 
-READ, WRITE, PAUSE = Event("read"), Event("write"), Event("pause")
+READ = Event("read")
+WRITE = Event("write")
+PAUSE = Event("pause")
 
 
 def is_leading(state: object) -> bool:

@@ -36,9 +36,11 @@ class Kubelets(Abstraction):
     specification = kubelets.kubelets
 
     def take(self, _writes: Iterable[Write], step: Moved) -> Explained:
-        old, new = _pods(step.before), _pods(step.after)
+        old = _pods(step.before)
+        new = _pods(step.after)
         ran, runs = ({(each.node, each.uid) for each in running_containers(state.items)} for state in (step.before, step.after))
-        pods, gone = old | new, [uid for uid in old if uid not in new]
+        pods = old | new
+        gone = [uid for uid in old if uid not in new]
         orphans = {uid for _, uid in ran | runs} - pods.keys()
         marked = [{uid for uid, pod in some.items() if is_deleted(pod.value)} for some in (old, new)]
 
@@ -70,7 +72,8 @@ class Kubelets(Abstraction):
 def _show_pending_pods(_component: int, state: Local) -> Part:
     """The specification has no action that creates a pod, so a step does not tell which pods exist."""
     assert isinstance(state, State)
-    pods, nodes = _pods(state), _list_nodes(state)
+    pods = _pods(state)
+    nodes = _list_nodes(state)
     ended = {uid for uid, pod in pods.items() if has_ended(pod.value)}
     tuples = {**_describe_capacity(pods, nodes), **_describe_store(pods, ended, _list_usable_nodes(state))}
     of_nodes = scheduling.Node, scheduling.Unit, scheduling.Share, scheduling.Division
@@ -84,8 +87,10 @@ class Scheduling(Abstraction):
     progress = Progress(_show_pending_pods)
 
     def take(self, _writes: Iterable[Write], step: Moved) -> Explained:
-        old, new = _pods(step.before), _pods(step.after)
-        pods, leader = old | new, {"s": LEADER}
+        old = _pods(step.before)
+        new = _pods(step.after)
+        pods = old | new
+        leader = {"s": LEADER}
         ended = [{uid for uid, pod in some.items() if has_ended(pod.value)} for some in (old, pods)]
         ended[1] |= old.keys() - new.keys()
         usable = _list_usable_nodes(step.before), _list_usable_nodes(step.after)
@@ -98,7 +103,8 @@ class Scheduling(Abstraction):
             calls += ("assume", leader | place | {"d": node}), ("send_binding", leader | place)
             calls += ("bind", place), ("stop", leader)
         fixed = {scheduling.active: (), scheduling.in_flight: (), **_describe_capacity(pods, _list_nodes(step.before))}
-        before, after = _describe_store(old, ended[0], usable[0]), _describe_store(pods, ended[1], usable[1])
+        before = _describe_store(old, ended[0], usable[0])
+        after = _describe_store(pods, ended[1], usable[1])
         return Explained.of({**fixed, **before}, calls, {**fixed, **after})
 
 

@@ -55,11 +55,13 @@ class ReplicaSet(Abstraction):
     specification = spec.replica_set
 
     def take(self, _writes: Iterable[Write], step: Moved) -> Explained:
-        old, new = _seen(step.before), _seen(step.after)
+        old = _seen(step.before)
+        new = _seen(step.after)
         # A pod has no uid while its creation is in flight: it is given the one with which it arrives, or a number.
         arrived = [uid for uid in new.active if uid not in old.active]
         requested = [*arrived, *[f"request {number}" for number in range(old.creations + new.creations)]]
-        sent, pending = requested[: old.creations], requested[len(arrived) :][: new.creations]
+        sent = requested[: old.creations]
+        pending = requested[len(arrived) :][: new.creations]
         removed = [uid for uid in old.active if uid not in new.active]
         is_own = step.move.task.kind == KIND
         deleted = removed if is_own else []

@@ -38,7 +38,8 @@ def of_failover(make: type[Abstraction], leaves_out: Callable[[Cluster], list[st
     progress = make.progress._replace(unneeded=make.progress.unneeded | faults_of_theorems)
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
-        cluster, localized = model.system, dict[Explained, Abstract]()
+        cluster = model.system
+        localized = dict[Explained, Abstract]()
 
         def translate(transition: Transition) -> Abstract:
             _, state, event, _ = transition

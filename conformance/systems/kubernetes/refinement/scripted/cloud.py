@@ -20,7 +20,8 @@ LEADER = {"c": USER_AGENT}
 class Balancers(Abstraction):
     """Services by their names, which their load balancers have, too. No name may be used twice."""
 
-    specification, kinds = spec.cloud, ("services",)
+    specification = spec.cloud
+    kinds = ("services",)
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)

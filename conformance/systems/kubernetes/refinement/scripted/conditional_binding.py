@@ -21,7 +21,8 @@ from kubeproof.models import conditional_binding as spec
 class ConditionalBinding(Abstraction):
     """Pods by their UIDs. A pod that has ended counts as deleted."""
 
-    specification, kinds = spec.conditional_binding, ("pods",)
+    specification = spec.conditional_binding
+    kinds = ("pods",)
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)

@@ -22,8 +22,11 @@ from kubeproof.conformance.systems.kubernetes.scripted.processes import SCHEDULE
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.models import control_plane as spec
 
-SERVER, OWNER = "kube-apiserver", "the ReplicaSet"
-BIRTH, BINDING, REMOVAL = "birth", "binding", "removal"
+SERVER = "kube-apiserver"
+OWNER = "the ReplicaSet"
+BIRTH = "birth"
+BINDING = "binding"
+REMOVAL = "removal"
 NOWHERE = Share("", ())
 
 Process = tuple[str, int]
@@ -43,7 +46,8 @@ class Places(NamedTuple):
 class ControlPlane(Abstraction):
     """Pods by their UIDs. A pod counts as removed when it is no longer active."""
 
-    specification, kinds = spec.control_plane, ("replicasets", "pods")
+    specification = spec.control_plane
+    kinds = ("replicasets", "pods")
     constants = {spec.controllers.symbol: MANAGER, spec.schedulers.symbol: SCHEDULER}  # noqa: RUF012
 
     def __init__(self, writes: Sequence[Write]) -> None:
@@ -95,7 +99,8 @@ class ControlPlane(Abstraction):
         }
 
     def rigid(self, elements: Elements) -> Tuples:
-        pods, versions = elements[spec.Pod], elements[spec.Version]
+        pods = elements[spec.Pod]
+        versions = elements[spec.Version]
         places = [(assignment, its) for assignment in elements[spec.Assignment] for its in assignment]
         return {
             spec.birth: [(pod, (BIRTH, pod)) for pod in pods],

@@ -16,13 +16,15 @@ from kubeproof.conformance.systems.kubernetes.rules.readiness import covered
 from kubeproof.conformance.systems.kubernetes.scripted.execution import Step
 from kubeproof.models import disruption as spec
 
-BUDGETS, SERVER = "poddisruptionbudgets", "server"
+BUDGETS = "poddisruptionbudgets"
+SERVER = "server"
 
 
 class Disruption(Abstraction):
     """Pods are known by their names, as in `disruptedPods`."""
 
-    specification, kinds = spec.disruption, ("pods", BUDGETS)
+    specification = spec.disruption
+    kinds = ("pods", BUDGETS)
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -75,10 +77,12 @@ class Disruption(Abstraction):
         self._healthy = healthy
 
     def _of_budget(self, write: Write) -> Iterator[Proposal]:
-        old, self._allowed = self._needed + self._allowed, write.value["status"].get("disruptionsAllowed", 0)
+        old = self._needed + self._allowed
+        self._allowed = write.value["status"].get("disruptionsAllowed", 0)
         new = self._needed + self._allowed
         if write.request.path.endswith("/eviction"):
-            pod, taken = write.request.path.split("/")[-2], old - 1
+            pod = write.request.path.split("/")[-2]
+            taken = old - 1
             heir = self._keepers.pop(taken, "")
             keepers = {place: heir if keeper == pod else keeper for place, keeper in self._keepers.items()}
             self._keepers = {place: keeper for place, keeper in keepers.items() if keeper}

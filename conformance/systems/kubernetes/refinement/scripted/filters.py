@@ -31,7 +31,8 @@ from kubeproof.models import filters as spec
 class Filters(Abstraction):
     """Pods by their UIDs, and nodes by their name with their labels and taints."""
 
-    specification, kinds = spec.filters, ("pods",)
+    specification = spec.filters
+    kinds = ("pods",)
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -49,7 +50,8 @@ class Filters(Abstraction):
 
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
         for write in writes:
-            pod, self._objects = uid(write.value), step.objects
+            pod = uid(write.value)
+            self._objects = step.objects
             if pod in self._bound and (write.new is None or has_ended(write.new)):
                 del self._bound[pod]
                 yield from (("remove", {"p": pod}), ("forget", {"p": pod}))

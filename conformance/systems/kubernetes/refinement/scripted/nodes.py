@@ -21,12 +21,14 @@ from kubeproof.models import nodes as spec
 class Nodes(Abstraction):
     """Nodes by their names. No guard needs an earlier renewal, so each is an element only in its own step."""
 
-    specification, kinds = spec.nodes, ("leases", "nodes")
+    specification = spec.nodes
+    kinds = ("leases", "nodes")
     constants = {spec.grace.symbol: Fraction(Flags().node_monitor_grace_period), spec.delay.symbol: Fraction(0)}  # noqa: RUF012
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
-        self._now, self._leads = Fraction(START), False
+        self._now = Fraction(START)
+        self._leads = False
         self._heard = dict.fromkeys(map(name, self.versions("leases")), self._now)
         self._evicted: set[str] = set()
 
@@ -50,7 +52,8 @@ class Nodes(Abstraction):
         }
 
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
-        passage, self._now = Fraction(step.time) - self._now, Fraction(step.time)
+        passage = Fraction(step.time) - self._now
+        self._now = Fraction(step.time)
         if passage:
             yield "time_passes", {"p": passage}
         if step.name == CRASH:

@@ -21,7 +21,8 @@ from kubeproof.models import rolling_update as spec
 class RollingUpdate(Abstraction):
     """There are as many places as the Deployment ever has replicas."""
 
-    specification, kinds = spec.rolling_update, ("replicasets", "pods")
+    specification = spec.rolling_update
+    kinds = ("replicasets", "pods")
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -70,7 +71,8 @@ class RollingUpdate(Abstraction):
             yield from self.assume_observed(owner)
 
     def _of_pod(self, write: Write) -> Iterator[Proposal]:
-        pod, owner = uid(write.value), controller(write.value)
+        pod = uid(write.value)
+        owner = controller(write.value)
         if write.creates:
             yield from self.assume_observed(owner)
             self._owners[pod] = owner

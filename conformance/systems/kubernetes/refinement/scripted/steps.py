@@ -27,7 +27,8 @@ def of_scripts(make: type[Abstraction]) -> RefinementMap:
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         executions = model.system
         assert isinstance(executions, Executions)
-        setup, writes = executions.setup.steps, _writes(executions)
+        setup = executions.setup.steps
+        writes = _writes(executions)
 
         @cache
         def follow(faults: tuple[Fault, ...]) -> list[Abstract]:

@@ -18,7 +18,8 @@ from kubeproof.models import volume_binding as spec
 class VolumeBinding(Abstraction):
     """Volumes by their names, and claims by their UIDs. Both are remembered when they are gone."""
 
-    specification, kinds = spec.volume_binding, (VOLUMES, CLAIMS)
+    specification = spec.volume_binding
+    kinds = (VOLUMES, CLAIMS)
 
     def __init__(self, writes: Sequence[Write]) -> None:
         super().__init__(writes)
@@ -48,7 +49,9 @@ class VolumeBinding(Abstraction):
         return self._of_volume(write) if write.kind == VOLUMES else self._of_claim(write)
 
     def _of_volume(self, write: Write) -> Iterator[Proposal]:
-        volume, was, claim = name(write.value), claimant(write.old), claimant(write.value)
+        volume = name(write.value)
+        was = claimant(write.old)
+        claim = claimant(write.value)
         self._created.setdefault(volume, write.value)
         self._reserved[volume] = claim
         if claim and claim != was:

@@ -41,7 +41,9 @@ from kubeproof.conformance.systems.kubernetes.scripted.scripts.scheduler import 
 from kubeproof.conformance.systems.kubernetes.scripted.watches import EXPIRE
 from kubeproof.impl.client.requests import NODES, PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS
 
-APPS, ZONES, HOSTS = ("web", "db"), ("one", "two"), "abc"
+APPS = ("web", "db")
+ZONES = ("one", "two")
+HOSTS = "abc"
 TAINT = {"key": "x", "effect": "NoSchedule"}
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 
@@ -106,7 +108,8 @@ def _change_of_node(random: Random, name: str, present: set[str]) -> Send:
 
 def _changes(count: int, classes: Sequence[str]) -> Iterator[Send]:
     """Yield changes of pods and nodes, some of which come together. Names are used again. The seed is fixed."""
-    random, present = Random(1), {*HOSTS}
+    random = Random(1)
+    present = {*HOSTS}
 
     def change() -> Send:
         if random.random() < 0.25:
@@ -213,7 +216,8 @@ def _urgent(name: str, **fields: Any) -> Send:
 
 def queued_pods() -> Script:
     """Pods are relabelled and deleted before their first attempt, and after a rejection. Then their node suits them."""
-    web, selector = {"labels": {"app": "web"}}, {ZONE: "one"}
+    web = {"labels": {"app": "web"}}
+    selector = {ZONE: "one"}
     actions = [
         together(pod("new"), patch(PODS, "new", metadata=web), _urgent("brief"), remove("brief")),
         together(_urgent("held", metadata=HOLD), delete(PODS, "held")),

@@ -59,7 +59,8 @@ def _collisions(resource: Resource, new: Send, requests: Sequence[tuple[Send, in
 
 def colliding_updates() -> Script:
     """Each way to change, release or delete a ConfigMap is interrupted by each other."""
-    new, held = create(CONFIG_MAPS, "it"), together(create(CONFIG_MAPS, "it", metadata=HOLD), delete(CONFIG_MAPS, "it"))
+    new = create(CONFIG_MAPS, "it")
+    held = together(create(CONFIG_MAPS, "it", metadata=HOLD), delete(CONFIG_MAPS, "it"))
     conditions = [named(CONFIG_MAPS, "it", *fields) for fields in ((), ("uid",), (VERSION,))]
     requests = [
         *(patch(CONFIG_MAPS, "it", metadata=given | {"labels": WEB}) for given in conditions),
@@ -87,7 +88,8 @@ def colliding_bindings() -> Script:
 
 def colliding_deletions() -> Script:
     """Deletions, evictions and releases of a pod on a node are interrupted after each of their accesses to the store."""
-    running, held = pod("it", nodeName="a"), together(pod("it", metadata=HOLD, nodeName="a"), delete(PODS, "it"))
+    running = pod("it", nodeName="a")
+    held = together(pod("it", metadata=HOLD, nodeName="a"), delete(PODS, "it"))
     by_uid, by_version = ({"preconditions": named(PODS, "it", field), "gracePeriodSeconds": 0} for field in ("uid", VERSION))
     requests = [
         *product([delete(PODS, "it", **by_version)], (1, 2)),
@@ -138,7 +140,8 @@ def allocations() -> Script:
     rivals = together(*(together(create(SERVICES, "rival", spec=wish), delete(SERVICES, "rival")) for wish in wishes))
     vain = put(shapes[0], "?dryRun=All"), put(shapes[1], labels={"not valid": ""}), delete(SERVICES, "it", dryRun=["All"])
     walk = [shape for one, other in combinations(shapes, 2) for shape in (one, other, one)]
-    repair, new = Send((lambda _: REPAIR,)), create(SERVICES, "it", spec=shapes[4])
+    repair = Send((lambda _: REPAIR,))
+    new = create(SERVICES, "it", spec=shapes[4])
     actions = [
         *(new, rivals, *vain, patch(SERVICES, "it", status={"loadBalancer": {}}), rivals),
         *(together(put(shape), rivals) for last, shape in pairwise([shapes[4], *walk]) if shape is not last),

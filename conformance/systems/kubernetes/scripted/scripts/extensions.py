@@ -34,7 +34,8 @@ DEFINITION = f"widgets.{GROUP}"
 
 def _respond(call: Call) -> Result:
     """Return the result of a call of the webhook that the path of its URL names."""
-    request, hook = call.review["request"], urlsplit(call.url).path.strip("/")
+    request = call.review["request"]
+    hook = urlsplit(call.url).path.strip("/")
     if hook == "convert":
         values = [_converted(value, request["desiredAPIVersion"]) for value in request["objects"]]
         return _review(call, {"result": {"status": "Success"}, "convertedObjects": values})

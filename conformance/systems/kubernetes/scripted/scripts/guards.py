@@ -57,7 +57,8 @@ def pod_guards() -> Script:
     sources = {"secret": secret}, {"serviceAccountToken": {"path": "token"}}
     dependent = [*with_secrets, {"serviceAccountName": "default"}]
     dependent += [{"volumes": [{"name": "v", "projected": {"sources": [source]}}]} for source in sources]
-    overhead, mirror = {"cpu": "1"}, {"annotations": {"kubernetes.io/config.mirror": "yes"}}
+    overhead = {"cpu": "1"}
+    mirror = {"annotations": {"kubernetes.io/config.mirror": "yes"}}
     enforcing = {"annotations": {"kubernetes.io/enforce-mountable-secrets": "true"}}
     setup = [
         *(ACCOUNT, create(SERVICE_ACCOUNTS, "strict", metadata=enforcing, secrets=[{"name": "own"}])),
@@ -139,9 +140,11 @@ def scoped_quotas() -> Script:
         ("PriorityClass", "NotIn", ["low"], [{}, critical]),
         ("VolumeAttributesClass", "In", ["fast"], [{"volumeAttributesClassName": "fast"}]),
     ]
-    setup, refused = list[Send](), list[Send]()
+    setup = list[Send]()
+    refused = list[Send]()
     for number, (scope, operator, values, specs) in enumerate(scopes):
-        is_of_claims, name = scope == "VolumeAttributesClass", f"space-{number}/it"
+        is_of_claims = scope == "VolumeAttributesClass"
+        name = f"space-{number}/it"
         hard = {"persistentvolumeclaims" if is_of_claims else "pods": "0"}
         selector = {"matchExpressions": [{"scopeName": scope, "operator": operator, "values": values}]}
         quota = create(RESOURCE_QUOTAS, name, spec={"hard": hard, "scopeSelector": selector})

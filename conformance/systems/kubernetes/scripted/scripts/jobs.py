@@ -200,7 +200,8 @@ def job_walk() -> Script:
 
     faults = None, Fail("PATCH", "pods"), None, Fail("PUT", "jobs/status"), None, Delay(["jobs"])
     moves = succeeds, succeeds, some_pod(_exit), some_pod(_exit), IS_DELETED, changed
-    rounds, actions = [*walk(6 * len(specs), moves, faults, pause_s=30)], list[Action]()
+    rounds = [*walk(6 * len(specs), moves, faults, pause_s=30)]
+    actions = list[Action]()
     for number, spec in enumerate(specs):
         share = len(rounds) // len(specs)
         actions += [

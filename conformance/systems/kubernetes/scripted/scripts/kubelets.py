@@ -137,7 +137,8 @@ def probes() -> Script:
     """Pods wait for probes and gates, hang, pass their deadline, get a new image or other work, and are ended in each way."""
 
     def annotated(pod: Object, spec: Object) -> Behaviour:
-        given, how = at(pod, "metadata", "annotations") or {}, by_name(pod, spec)
+        given = at(pod, "metadata", "annotations") or {}
+        how = by_name(pod, spec)
         return how._replace(ends_s=float(given.get("ends", how.ends_s)), ready_s=float(given.get("ready", 0)))
 
     def lasting(name: str, ends_s: float) -> Send:

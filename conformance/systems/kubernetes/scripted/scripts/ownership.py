@@ -137,7 +137,8 @@ def propagation() -> Script:
 def strange_owners() -> Script:
     """Objects have owners of an unknown kind, or of one that the collector does not watch. Their other owner is deleted."""
     unknown = {"apiVersion": "example.com/v1", "kind": "Widget", "name": "widget", "uid": "widget"}
-    secret, unwatched = owner(SECRETS, "Secret", "a"), owner(SERVICE_ACCOUNTS, "ServiceAccount", "default")
+    secret = owner(SECRETS, "Secret", "a")
+    unwatched = owner(SERVICE_ACCOUNTS, "ServiceAccount", "default")
     shared = [
         create(CONFIG_MAPS, "unknown", metadata={"ownerReferences": [secret, unknown]} | BYSTANDER),
         create(CONFIG_MAPS, "unwatched", metadata={"ownerReferences": [secret, unwatched]}),
@@ -228,7 +229,8 @@ def collector_walk() -> Script:
         return {"ownerReferences": [one | {"blockOwnerDeletion": random.random() < 0.7} for one in found]}
 
     def created(history: History, random: Random) -> Send:
-        kind, held = random.choice([*resources]), random.choice(({}, {}, {}, HOLD, HOLD, {"finalizers": ["orphan"]}))
+        kind = random.choice([*resources])
+        held = random.choice(({}, {}, {}, HOLD, HOLD, {"finalizers": ["orphan"]}))
         type_ = {"apiVersion": "example.org/v1", "kind": kind} if kind == "Gadget" else {}
         free = [name for name in "abcd" if not history.objects.get(resources[kind].plural, name)]
         return create(resources[kind], random.choice(free or ["a"]), metadata=references(history, random) | held, **type_)
@@ -237,7 +239,8 @@ def collector_walk() -> Script:
         if not present(history):
             return together()
         value = random.choice(present(history))
-        resource, its_name = resources[value["kind"]], name_of(value)
+        resource = resources[value["kind"]]
+        its_name = name_of(value)
         deletions = [
             delete(resource, its_name, propagationPolicy=policy)
             for policy in ("Background", "Foreground", "Foreground", "Orphan")

@@ -165,10 +165,12 @@ def endpoint_walk() -> Script:
     """The pods of two Services start, fail, change their labels and are deleted, while watches lag. One slice is a user's."""
 
     def started(history: History, random: Random) -> Send:
-        name, address = random.choice("pqrstu"), f"10.0.{history.count // 250}.{history.count % 250 + 1}"
+        name = random.choice("pqrstu")
+        address = f"10.0.{history.count // 250}.{history.count % 250 + 1}"
         return together(remove(name), addressed(name, random.choice((WEB, WEB | tier, WEB | tier, tier)), address))
 
-    tier, ports = {"tier": "front"}, [{"port": 80}]
+    tier = {"tier": "front"}
+    ports = [{"port": 80}]
     relabelled = one_of(
         *[patch(PODS, name, metadata={"labels": {label: "none"}}) for name in "pqrstu" for label in (*WEB, *tier)]
     )

@@ -45,7 +45,8 @@ from kubeproof.impl.client.requests import (
     Resource,
 )
 
-ADMISSION, RBAC = "/apis/admissionregistration.k8s.io/v1", "rbac.authorization.k8s.io"
+ADMISSION = "/apis/admissionregistration.k8s.io/v1"
+RBAC = "rbac.authorization.k8s.io"
 BINDINGS = Resource(f"/apis/{RBAC}/v1", "clusterrolebindings")
 RUNTIME_CLASSES = Resource("/apis/node.k8s.io/v1", "runtimeclasses")
 

@@ -100,7 +100,8 @@ def volume_walk() -> Script:
         return volume(random.choice("abcde"), persistentVolumeReclaimPolicy=policy, **source, **spec)
 
     def new_claim(_history: History, random: Random) -> Send:
-        name, named = random.choice(names), random.choice(({}, {}, {"volumeName": random.choice("abcde")}))
+        name = random.choice(names)
+        named = random.choice(({}, {}, {"volumeName": random.choice("abcde")}))
         return together(delete(PERSISTENT_VOLUME_CLAIMS, name), claim(name, **sort(random), **named))
 
     def deleted(_history: History, random: Random) -> Send:

@@ -200,7 +200,8 @@ def _daemons_are_bound(history: History) -> Send:
 
 
 def _daemons(rounds: int, ready_s: int, last: Send, **limits: int | str) -> Script:
-    agents, tolerated = {"agent": "yes"}, [{"key": "y", "operator": "Exists"}]
+    agents = {"agent": "yes"}
+    tolerated = [{"key": "y", "operator": "Exists"}]
     pods = template(nodeName="", nodeSelector=agents, tolerations=tolerated)
     created = workload(
         DAEMON_SETS, template=pods, updateStrategy={"rollingUpdate": limits}, minReadySeconds=ready_s, revisionHistoryLimit=0
