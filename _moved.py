@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from importlib import import_module
 from importlib.abc import InspectLoader, MetaPathFinder
 from importlib.machinery import ModuleSpec
@@ -11,7 +11,16 @@ from importlib.util import find_spec
 from pathlib import Path
 from types import CodeType, ModuleType
 
+_LOGS = "conformance.systems.kubernetes.logs"
+_FOLDERS_OF_LOGS = {
+    "facts": "objects reduction selectors streams clocks processes order content bodies effects reading silence tenures "
+    "coverage properties",
+    "readers": "audit clients etcd exports gke heartbeats lines runs watches servers parallel pieces sources components",
+    "history": "notices decoding gaps writes tallies sequence",
+}
+
 MOVED = {
+    **{f"{_LOGS}.{name}": f"{_LOGS}.{folder}.{name}" for folder, names in _FOLDERS_OF_LOGS.items() for name in names.split()},
     "testing": "conformance.library.testing",
     "conformance.scenarios.own_file": "conformance.explore.own_file",
     "impl.mistakes": "impl.bugs",
@@ -145,12 +154,29 @@ def moved_to(name: str) -> str | None:
     inside = ""
     while package == "kubeproof" and old:
         if old in MOVED:
-            # A folder that has moved into a subfolder of its own is still there, with other modules.
-            is_moved = not _exists(old + inside) and _exists(MOVED[old] + inside)
-            return f"{package}.{MOVED[old]}{inside}" if is_moved else None
+            if _exists(old + inside):
+                return None  # A folder that has moved into a subfolder of its own is still there, with other modules.
+            new = MOVED[old] + inside
+            if _exists(new):
+                return f"{package}.{new}"
+            if any(f"{new}.".startswith(f"{other}.") for other in MOVED if other.startswith(f"{MOVED[old]}.")):
+                return moved_to(f"{package}.{new}")  # It has moved again, within its new package.
+            return None
         old, _, last = old.rpartition(".")
         inside = f".{last}{inside}"
     return None
+
+
+def forward_names(module: str) -> Callable[[str], object]:
+    """Return the `__getattr__` of a package that has taken the import path of one of its modules, and offers its names."""
+    package = module.rpartition(".")[0].removeprefix("kubeproof.")
+
+    def get_attribute(name: str) -> object:
+        if name.startswith("__") or _exists(f"{package}.{name}"):
+            raise AttributeError(name)  # `from package import submodule` then imports it.
+        return getattr(import_module(module), name)
+
+    return get_attribute
 
 
 def _exists(module: str) -> bool:

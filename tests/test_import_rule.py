@@ -237,3 +237,14 @@ def test_modules_depend_on_each_other_one_way(package: str) -> None:
 def test_circles_of_modules_are_found(source: str, is_circle: bool) -> None:
     modules = {"p": "from p.a import A", "p.a": "from p.b import B", "p.b": source, "p.c": ""}
     assert bool(circles(imports_among(modules))) is is_circle
+
+
+def test_each_folder_of_logs_imports_only_from_those_before_it():
+    package = "kubeproof.conformance.systems.kubernetes.logs."
+    folders = ["facts", "readers", "history", "rules"]
+    for count, folder in enumerate(folders, 1):
+        files = (ROOT / "conformance/systems/kubernetes/logs" / folder).rglob("*.py")
+        names = {f"{name}." for file in files for name in imported_modules(file.read_text())}
+        imported = {name.removeprefix(package).partition(".")[0] for name in names if name.startswith(package)}
+        assert imported
+        assert imported <= set(folders[:count]), folder

@@ -39,6 +39,18 @@ def test_a_folder_that_has_moved_into_itself():
     assert import_module(old).__name__ == old
 
 
+def test_a_module_that_has_moved_twice():
+    old = "kubeproof.conformance.systems.kubernetes"
+    assert import_module(f"{old}.audit") is import_module(f"{old}.logs.readers.audit")
+    assert find_spec(f"{old}.logs.nothing") is None
+
+
+@pytest.mark.parametrize(("module", "name"), [("facts", "ADDED"), ("history", "Version")])
+def test_a_module_that_has_become_a_package_keeps_its_names(module, name):
+    package = f"kubeproof.conformance.systems.kubernetes.logs.{module}"
+    assert getattr(import_module(package), name) is getattr(import_module(f"{package}.{module}"), name)
+
+
 @pytest.mark.parametrize("name", kubeproof.__all__)
 def test_exported_names_are_those_of_their_modules(name):
     value = getattr(kubeproof, name)

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from kubeproof.conformance.catalogue import SUBJECTS
 from kubeproof.conformance.operators.harness.rules import OF_REFERENCE as IN_OPERATOR_TESTS
 from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
-from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
 from kubeproof.conformance.systems.kubernetes.model.failover.properties import HAZARDS
 from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from functools import cache, partial
 from pathlib import Path
 
-from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES as OF_LOGS
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES as OF_LOGS
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
 from kubeproof.impl.control_plane.faults import FAULTS

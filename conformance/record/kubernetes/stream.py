@@ -17,8 +17,8 @@ from urllib3.exceptions import InvalidHeader
 
 from kubeproof.conformance.record.kubernetes.client import UNAUTHORIZED, Client, lines_of
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.logs.objects import version_of
-from kubeproof.conformance.systems.kubernetes.logs.reduction import reduced
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import version_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduced
 
 FORBIDDEN = 403
 NOT_FOUND = 404

@@ -21,7 +21,7 @@ from kubeproof.conformance.record.kubernetes.kubeconfig import Access, read_kube
 from kubeproof.conformance.record.kubernetes.stream import ACCEPT, FORBIDDEN, Rejected, Stream, now, require_success
 from kubeproof.conformance.record.output import CannotBeWritten, open_named
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.logs.objects import decode_document
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import decode_document
 
 PATHS = {
     "pods": "/api/v1/pods",

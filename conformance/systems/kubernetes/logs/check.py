@@ -12,18 +12,18 @@ from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.format import Judged, Recording
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.conformance.systems.kubernetes.logs.components.reader import ComponentLogs
-from kubeproof.conformance.systems.kubernetes.logs.facts import Malformed, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Malformed, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import Ordered
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Sorted
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Settings
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
-from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
-from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
-from kubeproof.conformance.systems.kubernetes.logs.reading import Sorted
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources, source
+from kubeproof.conformance.systems.kubernetes.logs.readers.watches import StreamReader
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import rules_for_logs
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.sources import Sources, source
-from kubeproof.conformance.systems.kubernetes.logs.tallies import Settings
 from kubeproof.conformance.systems.kubernetes.logs.verdicts import judged, with_invariants
-from kubeproof.conformance.systems.kubernetes.logs.watches import StreamReader
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule as OfCluster
 
 if TYPE_CHECKING:

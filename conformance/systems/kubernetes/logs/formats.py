@@ -24,7 +24,7 @@ CONTAINS = "logs of a Kubernetes control plane: audit events, watches, etcd's ev
 
 
 def _recognises(line: bytes) -> bool:
-    from kubeproof.conformance.systems.kubernetes.logs.sources import reader_of
+    from kubeproof.conformance.systems.kubernetes.logs.readers.sources import reader_of
 
     return line.startswith(PRINTED) or any(reader_of(text) for text, _ in views(line))
 
@@ -32,20 +32,20 @@ def _recognises(line: bytes) -> bool:
 def _is_export(start: bytes) -> bool:
     if b"auditID" not in start and b"protoPayload" not in start:  # other formats need not wait for the import
         return False
-    from kubeproof.conformance.systems.kubernetes.logs.exports import is_export
+    from kubeproof.conformance.systems.kubernetes.logs.readers.exports import is_export
 
     return is_export(start)
 
 
 def _is_ordinary(block: bytes) -> bool:
-    from kubeproof.conformance.systems.kubernetes.logs.components.reader import has_entries
+    from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import has_entries
 
     return has_entries(block)
 
 
 def _accepts(block: bytes) -> bool:
     """Audit events in a form that no reader knows get an error of their own."""
-    from kubeproof.conformance.systems.kubernetes.logs.sources import find_audit_event
+    from kubeproof.conformance.systems.kubernetes.logs.readers.sources import find_audit_event
 
     return _is_ordinary(block) or find_audit_event(block) >= 0
 
@@ -101,7 +101,7 @@ def _files(folder: Path) -> list[Path]:
 
 
 def _is_run(line: bytes) -> bool:
-    from kubeproof.conformance.systems.kubernetes.logs.runs import is_header
+    from kubeproof.conformance.systems.kubernetes.logs.readers.runs import is_header
 
     return is_header(line)
 

@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cache, partial
 from itertools import chain, zip_longest
 
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Clocks
-from kubeproof.conformance.systems.kubernetes.logs.coverage import Coverage
-from kubeproof.conformance.systems.kubernetes.logs.facts import (
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.coverage import Coverage
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import (
     DELETED,
     DELETING,
     ETCD,
@@ -27,19 +27,19 @@ from kubeproof.conformance.systems.kubernetes.logs.facts import (
     Request,
     Sighting,
 )
-from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.lines import ERRORS
-from kubeproof.conformance.systems.kubernetes.logs.objects import DECODERS, decode_object
-from kubeproof.conformance.systems.kubernetes.logs.order import Ordered
-from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
-from kubeproof.conformance.systems.kubernetes.logs.properties import Findings
-from kubeproof.conformance.systems.kubernetes.logs.reading import Audited, Context
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import DECODERS, decode_object
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import Ordered
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import Findings
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context
+from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Stream, Streams
+from kubeproof.conformance.systems.kubernetes.logs.history.history import History, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import Settings
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import ERRORS
 from kubeproof.conformance.systems.kubernetes.logs.rules import RULES
 from kubeproof.conformance.systems.kubernetes.logs.rules.controllers import Controllers
 from kubeproof.conformance.systems.kubernetes.logs.rules.heartbeats import Heartbeats
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.streams import Stream, Streams
-from kubeproof.conformance.systems.kubernetes.logs.tallies import Settings
 
 Methods = list[Callable[..., None]]
 _FULLNESS = {PARTIAL: 0, REDUCED: 1}

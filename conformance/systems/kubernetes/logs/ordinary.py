@@ -6,20 +6,25 @@ from collections.abc import Mapping, Sequence
 
 from kubeproof.conformance.run.format import Judged
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs.components import raft
-from kubeproof.conformance.systems.kubernetes.logs.components.damage import check_reports
-from kubeproof.conformance.systems.kubernetes.logs.components.leases import beliefs_in, check_lease
-from kubeproof.conformance.systems.kubernetes.logs.components.members import clusters_in, name_entries
-from kubeproof.conformance.systems.kubernetes.logs.components.messages import LOSES_EVENTS
-from kubeproof.conformance.systems.kubernetes.logs.components.outcomes import ELECTION_SAFETY, MONOTONE_TERM, ONE_VOTE, Outcomes
-from kubeproof.conformance.systems.kubernetes.logs.components.reader import ComponentLogs
-from kubeproof.conformance.systems.kubernetes.logs.components.temporary import doubt_elections
-from kubeproof.conformance.systems.kubernetes.logs.components.unplaced import NO_TIMES, doubt_unplaced, list_concerned
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
 from kubeproof.conformance.systems.kubernetes.logs.incident import campaigns, faults, leases, terms
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
-from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
-from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure
+from kubeproof.conformance.systems.kubernetes.logs.readers.components import raft
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.damage import check_reports
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import beliefs_in, check_lease
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import clusters_in, name_entries
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import LOSES_EVENTS
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import (
+    ELECTION_SAFETY,
+    MONOTONE_TERM,
+    ONE_VOTE,
+    Outcomes,
+)
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import doubt_elections
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.unplaced import NO_TIMES, doubt_unplaced, list_concerned
 
 NEEDS = {
     ELECTION_SAFETY: "no elections in the logs of two members",

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Container, Iterable
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs.objects import KINDS
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import KINDS
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 
 WRITES = ("create", "update", "patch", "delete")

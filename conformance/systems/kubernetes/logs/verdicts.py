@@ -8,18 +8,17 @@ from collections.abc import Iterator, Sequence
 from kubeproof.conformance.run.format import Evidence, Judged, Violation
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, time_text
-from kubeproof.conformance.systems.kubernetes.logs.components.reader import ComponentLogs
-from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, TOO_FEW_VERSIONS
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER, PROPERTIES, Finding, Property
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure
+from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, TOO_FEW_VERSIONS
 from kubeproof.conformance.systems.kubernetes.logs.incident import leases
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline
 from kubeproof.conformance.systems.kubernetes.logs.judge import Judge
-from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS
 from kubeproof.conformance.systems.kubernetes.logs.policy import missing_rules, rules_for_controllers
-from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES, Finding, Property
-from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
-from kubeproof.conformance.systems.kubernetes.logs.sources import Sources
-from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.readers.sources import Sources
 
 ONLY_EVENTS = "Events name new leaders, but not when former ones stop: add the audit log, or the logs of the components"
 

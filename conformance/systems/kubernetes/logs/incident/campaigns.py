@@ -6,14 +6,14 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry, Log
-from kubeproof.conformance.systems.kubernetes.logs.components.leases import Belief
-from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster
-from kubeproof.conformance.systems.kubernetes.logs.components.messages import FAILED, Kind
-from kubeproof.conformance.systems.kubernetes.logs.components.raft import witnesses
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, mark_of
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting, short_lease
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import Cluster
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import FAILED, Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import witnesses
 
 PAUSE_S = 600.0
 """Attempts with a longer pause between them belong to two outages."""

@@ -6,11 +6,11 @@ import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_ONCE_S, Entry, Log
-from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
-from kubeproof.conformance.systems.kubernetes.logs.components.temporary import find_temporary
 from kubeproof.conformance.systems.kubernetes.logs.incident.repeats import describe_repeats, split_runs
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Timeline, Weight, mark_of
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import AT_ONCE_S, Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
 
 CRASH_LOOP_S = 600.0
 """Equal failures with shorter pauses get one sentence. The kubelet waits up to five minutes before a restart."""

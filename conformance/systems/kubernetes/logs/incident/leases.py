@@ -7,12 +7,12 @@ from collections.abc import Callable, Collection, Sequence
 from itertools import pairwise
 from math import inf
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
-from kubeproof.conformance.systems.kubernetes.logs.components.leases import Belief, overlaps
-from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure, Unfenced
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Mark, Place, Timeline, Weight, mark_of
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting, short_lease
-from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure, Unfenced
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.leases import Belief, overlaps
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 
 _UUID = re.compile(r"_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$")
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 
 
 def split_runs(entries: Sequence[Entry], pause_s: float) -> Iterator[Sequence[Entry]]:

@@ -6,12 +6,12 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from math import inf
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import AT_ONCE_S, Entry
-from kubeproof.conformance.systems.kubernetes.logs.components.members import Cluster
-from kubeproof.conformance.systems.kubernetes.logs.components.messages import Kind
-from kubeproof.conformance.systems.kubernetes.logs.components.raft import Witness, witnesses
 from kubeproof.conformance.systems.kubernetes.logs.incident.timeline import Band, Timeline, Weight, mark_of
 from kubeproof.conformance.systems.kubernetes.logs.incident.wording import lasting
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import AT_ONCE_S, Entry
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import Cluster
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import Witness, witnesses
 
 LATE_S = 1.5
 """A leader that steps down so long after its successor was elected did not hear of it in time. Some logs have whole seconds."""

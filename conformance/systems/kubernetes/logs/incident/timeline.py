@@ -7,8 +7,8 @@ from enum import IntEnum
 from math import isfinite
 from typing import Any, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs.components.entries import Entry
-from kubeproof.conformance.systems.kubernetes.logs.components.times import is_plausible
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
 
 SENTENCES = 20
 IN_A_LANE = 1000

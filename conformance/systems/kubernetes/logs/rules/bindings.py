@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window, time_text
-from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
-from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import Pod
-from kubeproof.conformance.systems.kubernetes.logs.properties import always
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Pod
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import always
+from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
 ONCE = "bind_once"

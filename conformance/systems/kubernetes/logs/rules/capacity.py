@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import TERMINAL, Node, Object, Pod
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import TERMINAL, Node, Object, Pod
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, amounts, most, written

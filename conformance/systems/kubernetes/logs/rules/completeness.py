@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from functools import cached_property
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import ETCD, PARTIAL
-from kubeproof.conformance.systems.kubernetes.logs.history import Version
-from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import ETCD, PARTIAL
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.silence import SILENCE_S
+from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Stream
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.silence import SILENCE_S
-from kubeproof.conformance.systems.kubernetes.logs.streams import Stream
 
 
 class Completeness(Rule):

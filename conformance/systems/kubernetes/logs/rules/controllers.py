@@ -7,18 +7,23 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window
-from kubeproof.conformance.systems.kubernetes.logs.facts import Listing, Outcome, Request
-from kubeproof.conformance.systems.kubernetes.logs.history import TOO_FEW_VERSIONS, Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.notices import Listed, Notice, Renewed, Responded, Vanished, announce_version
-from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, Pod
-from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES, SUSPECTED
-from kubeproof.conformance.systems.kubernetes.logs.reading import Audited
-from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
-from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID as ONE_LEADER
-from kubeproof.conformance.systems.kubernetes.logs.sequence import Sequencer
-from kubeproof.conformance.systems.kubernetes.logs.tallies import (
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Listing, Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Pod
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER, PROPERTIES, SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
+from kubeproof.conformance.systems.kubernetes.logs.history.history import TOO_FEW_VERSIONS, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.history.notices import (
+    Listed,
+    Notice,
+    Renewed,
+    Responded,
+    Vanished,
+    announce_version,
+)
+from kubeproof.conformance.systems.kubernetes.logs.history.sequence import Sequencer
+from kubeproof.conformance.systems.kubernetes.logs.history.tallies import (
     LONGEST_LAG_S,
     SKEW_S,
     Settings,
@@ -27,6 +32,7 @@ from kubeproof.conformance.systems.kubernetes.logs.tallies import (
     Tallies,
     Tally,
 )
+from kubeproof.conformance.systems.kubernetes.logs.rules import rule as of_logs
 from kubeproof.conformance.systems.kubernetes.objects.writes import MANAGERS, SCHEDULER
 from kubeproof.conformance.systems.kubernetes.rules.checker import rules_with
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids

@@ -10,9 +10,9 @@ from typing import Any
 
 import msgspec
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.content import Difference, Path
-from kubeproof.conformance.systems.kubernetes.logs.facts import Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, Path
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Sighting
 
 DEFINITIONS = "customresourcedefinitions"
 _BUILT_IN = re.compile(

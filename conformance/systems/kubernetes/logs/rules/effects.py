@@ -5,14 +5,14 @@ from __future__ import annotations
 import msgspec
 from msgspec import Raw
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.bodies import body_of
-from kubeproof.conformance.systems.kubernetes.logs.clocks import Window
-from kubeproof.conformance.systems.kubernetes.logs.content import Difference, differences
-from kubeproof.conformance.systems.kubernetes.logs.effects import find_loss, is_stored
-from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.history import Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import Metadata, Pod, decode_document
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import body_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
+from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, differences
+from kubeproof.conformance.systems.kubernetes.logs.facts.effects import find_loss, is_stored
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Metadata, Pod, decode_document
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
 EFFECT = "write_takes_effect"

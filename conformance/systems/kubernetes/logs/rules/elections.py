@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Moment, seconds_between, time_text
-from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import IN_NODE_LEASES, Lease, LeaseSpec
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Moment, seconds_between, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import IN_NODE_LEASES, Lease, LeaseSpec
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Line, Tenure
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.tenures import Line, Tenure
 
 
 class Elections(Rule):

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.facts.streams import BOOKMARK, PRINTED, Delivered, Stream
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
-from kubeproof.conformance.systems.kubernetes.logs.streams import BOOKMARK, PRINTED, Delivered, Stream
 
 
 class Events(Rule):

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import Window, time_text
-from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request
-from kubeproof.conformance.systems.kubernetes.logs.history import Absence, Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence, Life, Version, is_first_step_of_deletion
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
-from kubeproof.conformance.systems.kubernetes.logs.rules.succession import is_first_step_of_deletion
 
 KEPT = "acknowledged_write_is_kept"
 _UNPLACED = (facts.ACCEPTED, facts.DELETING, facts.REMOVED)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import DELETED, MODIFIED, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import DELETED, MODIFIED, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.effects import EFFECT
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 

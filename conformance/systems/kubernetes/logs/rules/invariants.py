@@ -8,10 +8,10 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
-from kubeproof.conformance.systems.kubernetes.logs.facts import REDUCED, Listing
-from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import resource_named
-from kubeproof.conformance.systems.kubernetes.logs.reduction import KEPT
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import REDUCED, Listing
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import resource_named
+from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import KEPT
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind

@@ -5,17 +5,17 @@ from __future__ import annotations
 from functools import partial
 from typing import NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window
-from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.history import Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import LeaseSpec, described
-from kubeproof.conformance.systems.kubernetes.logs.processes import Role
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import LeaseSpec, described
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Role
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Unfenced, writing
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.elections import election_in
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.tenures import Unfenced, writing
 
-ID = "one_active_leader"
 UNGUARDED = frozenset({"leases", "leasecandidates"})
 """Standbys write these, too. So they do Events and reviews, which are not read at all."""
 
@@ -33,19 +33,19 @@ class Candidates(Rule):
         if role.is_ambiguous:
             self.cannot_tell(role.lease)
         elif role.has_rivals:
-            self.checked(ID)
+            self.checked(ONE_LEADER)
 
     def cannot_tell(self, lease: str) -> None:
         """Two candidates look like one process."""
         why = f"the candidates for Lease {lease} cannot be told apart: give each its own user, certificate or address"
-        self.findings.obstacles.setdefault(ID, why)
+        self.findings.obstacles.setdefault(ONE_LEADER, why)
         self.findings.obstacles.setdefault("release_only_own", why)
 
     def note_overlap(self, write: Request, lease: str, holder: str) -> None:
         """A write without a version has ended after another process took the Lease, and no log tells which came first."""
         actor = self.processes.actors[write.actor]
         why = f"a write of {actor} ends after {holder} has taken Lease {lease}, and may have preceded that"
-        self.findings.obstacles.setdefault(ID, why)
+        self.findings.obstacles.setdefault(ONE_LEADER, why)
 
     def note_unfenced(self, write: Request, what: str, lease: str, holder: str, tenure: int | None) -> None:
         """A process has written while another one held its Lease. `tenure` tells the tenures of that one apart."""
@@ -134,7 +134,7 @@ class Leaders(Candidates):
                 if has_own_version:
                     self._reported.add(key)
                 self.violated(
-                    ID,
+                    ONE_LEADER,
                     f"{actor} {write.what} while {holder} holds Lease {lease.life.name}",
                     (lease.place, f"{holder} holds the Lease at resourceVersion {lease.at}"),
                     (request.place, f"{actor} {write.what} after that"),

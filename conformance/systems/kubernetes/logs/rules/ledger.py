@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from kubeproof.conformance.systems.kubernetes.logs.history import History, Life, Version
+from kubeproof.conformance.systems.kubernetes.logs.history.history import History, Life, Version
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts
 
 EVIDENCE = 5

@@ -12,13 +12,13 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from kubeproof.conformance.systems.kubernetes.logs.clocks import time_text
-from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, Listing, Page, Request, Scope
-from kubeproof.conformance.systems.kubernetes.logs.history import Absence, Version
-from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED, always
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, Listing, Page, Request, Scope
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED, always
+from kubeproof.conformance.systems.kubernetes.logs.facts.selectors import matches
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Absence, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.existence import Absences
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
-from kubeproof.conformance.systems.kubernetes.logs.selectors import matches
 
 ID = "list_consistent"
 

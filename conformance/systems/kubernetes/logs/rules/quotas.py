@@ -8,9 +8,8 @@ from functools import lru_cache
 
 import msgspec
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.history import Life, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import (
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
     TERMINAL,
     Object,
     Pod,
@@ -21,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.logs.objects import (
     VolumeClaim,
     resource_named,
 )
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Life, Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.ledger import Ledger
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 from kubeproof.conformance.systems.kubernetes.objects.amounts import ONE, Amounts, amounts, plus, written

@@ -5,15 +5,14 @@ from __future__ import annotations
 from collections import Counter, deque
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import Window
-from kubeproof.conformance.systems.kubernetes.logs.effects import has_effect_of
-from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome
-from kubeproof.conformance.systems.kubernetes.logs.history import REMEMBERED, Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import Pod, described
-from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window
+from kubeproof.conformance.systems.kubernetes.logs.facts.effects import has_effect_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Pod, described
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, Version, is_first_step_of_deletion
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
-from kubeproof.conformance.systems.kubernetes.logs.rules.succession import is_first_step_of_deletion
 
 JUSTIFIED = "rejection_is_justified"
 NO_EFFECT = "rejected_write_has_no_effect"

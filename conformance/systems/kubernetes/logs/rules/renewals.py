@@ -12,16 +12,16 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import Window, time_text
-from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request
-from kubeproof.conformance.systems.kubernetes.logs.history import Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import described
-from kubeproof.conformance.systems.kubernetes.logs.processes import Role
-from kubeproof.conformance.systems.kubernetes.logs.properties import always
-from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import ID, UNGUARDED, Candidates
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import described
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Role
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER, always
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Line, Tenure, writing
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
+from kubeproof.conformance.systems.kubernetes.logs.rules.leaders import UNGUARDED, Candidates
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Shared
-from kubeproof.conformance.systems.kubernetes.logs.tenures import Line, Tenure, writing
 
 LONGEST_PAUSE_S = 60.0
 """Between two updates that are further apart, another process may have held the Lease through a server whose log is missing."""
@@ -91,7 +91,7 @@ class Renewals(Candidates):
         if is_ordered:
             self._reported.add(key)
         self.violated(
-            ID,
+            ONE_LEADER,
             f"{actor} {what} while {holder} renews Lease {lease}",
             (updates.first.place, f"{holder} updates the Lease at {time_text(updates.first.ended)}"),
             (updates.last.place, f"only {holder} updates it up to {time_text(updates.last.ended)}"),
@@ -123,7 +123,7 @@ class Renewals(Candidates):
         if write.ended <= updates.last.ended:
             return updates
         why = f"{self.processes.actors[write.actor]} writes after the last logged update of Lease {role.lease} by another process"
-        self.findings.obstacles.setdefault(ID, why)
+        self.findings.obstacles.setdefault(ONE_LEADER, why)
         return None
 
     def _name(self, updates: _Updates) -> str:

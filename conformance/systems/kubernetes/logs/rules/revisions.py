@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import CLOCKS_DIFFER_S, Window, time_text
-from kubeproof.conformance.systems.kubernetes.logs.content import Difference, compare
-from kubeproof.conformance.systems.kubernetes.logs.facts import Outcome, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.history import Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import EVENTS, described
-from kubeproof.conformance.systems.kubernetes.logs.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Window, time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, compare
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, described
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version
 from kubeproof.conformance.systems.kubernetes.logs.rules.definitions import (
     DEFINITIONS,
     explains,

@@ -7,11 +7,11 @@ from heapq import heappop, heappush
 from itertools import count
 from typing import ClassVar, NamedTuple
 
-from kubeproof.conformance.systems.kubernetes.logs.facts import ETCD, LIST, WATCH, Request, Sighting
-from kubeproof.conformance.systems.kubernetes.logs.history import History
-from kubeproof.conformance.systems.kubernetes.logs.processes import Processes
-from kubeproof.conformance.systems.kubernetes.logs.properties import Findings
-from kubeproof.conformance.systems.kubernetes.logs.tenures import Tenure, Unfenced
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import ETCD, LIST, WATCH, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import Findings
+from kubeproof.conformance.systems.kubernetes.logs.facts.tenures import Tenure, Unfenced
+from kubeproof.conformance.systems.kubernetes.logs.history.history import History
 
 
 class Agenda:

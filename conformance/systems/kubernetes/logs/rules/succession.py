@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from functools import partial
 
-from kubeproof.conformance.systems.kubernetes.logs import facts
-from kubeproof.conformance.systems.kubernetes.logs.clocks import time_text
-from kubeproof.conformance.systems.kubernetes.logs.facts import Request
-from kubeproof.conformance.systems.kubernetes.logs.history import Version
-from kubeproof.conformance.systems.kubernetes.logs.objects import Metadata
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import time_text
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Metadata
+from kubeproof.conformance.systems.kubernetes.logs.history.history import Version, is_first_step_of_deletion
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, property_of
 
 
@@ -153,13 +153,6 @@ class Succession(Rule):
                     (version.place, f"it is {now or 'absent'} at resourceVersion {version.at}"),
                     is_certain=self.history.has_lost_nothing,
                 )
-
-
-def is_first_step_of_deletion(version: Version) -> bool:
-    """Whether a deletion may have made this version on its way: it first sets the grace period of a pod to 0, then removes it."""
-    if version.life.resource != "pods" or version.write is not None:
-        return False
-    return version.object is None or version.object.metadata.is_final
 
 
 def _was(version: Version) -> str:

@@ -13,8 +13,8 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run import ndjson
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs.exports import Export
-from kubeproof.conformance.systems.kubernetes.logs.gke import audit_event_of
+from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Export
+from kubeproof.conformance.systems.kubernetes.logs.readers.gke import audit_event_of
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec
 from tests.recorded import TESTDATA, needs_recordings
 

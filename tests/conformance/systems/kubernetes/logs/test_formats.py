@@ -13,10 +13,10 @@ import pytest
 from kubeproof.conformance.check import check_file, check_merged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs.content import compare
-from kubeproof.conformance.systems.kubernetes.logs.etcd import object_of
-from kubeproof.conformance.systems.kubernetes.logs.facts import PARTIAL, Listing
-from kubeproof.conformance.systems.kubernetes.logs.order import BATCH, Ordered
+from kubeproof.conformance.systems.kubernetes.logs.facts.content import compare
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, Listing
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import BATCH, Ordered
+from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import object_of
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story
 from tests.recorded import TESTDATA, needs_recordings
 

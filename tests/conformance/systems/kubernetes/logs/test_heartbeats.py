@@ -9,8 +9,9 @@ import pytest
 
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits
-from kubeproof.conformance.systems.kubernetes.logs import audit, judge
+from kubeproof.conformance.systems.kubernetes.logs import judge
 from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
+from kubeproof.conformance.systems.kubernetes.logs.readers import audit
 from kubeproof.conformance.systems.kubernetes.logs.rules.heartbeats import Heartbeats
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, time
 from tests.conformance.systems.kubernetes.logs.test_against_naive import taint

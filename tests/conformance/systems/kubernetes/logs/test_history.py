@@ -487,7 +487,8 @@ def test_to_which_process_a_write_belongs(senders, verdict):
 
 
 def test_memory_is_bounded_by_live_objects(monkeypatch):
-    from kubeproof.conformance.systems.kubernetes.logs import check, history
+    from kubeproof.conformance.systems.kubernetes.logs import check
+    from kubeproof.conformance.systems.kubernetes.logs.history import history
 
     judges = []
     monkeypatch.setattr(history, "REMEMBERED", 40)

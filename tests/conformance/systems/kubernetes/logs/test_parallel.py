@@ -18,10 +18,11 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run import ndjson
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.conformance.systems.kubernetes.logs import check, exports, parallel, pieces
-from kubeproof.conformance.systems.kubernetes.logs.clocks import Clocks
-from kubeproof.conformance.systems.kubernetes.logs.processes import Processes as Actors
-from kubeproof.conformance.systems.kubernetes.logs.servers import Journal, Servers
+from kubeproof.conformance.systems.kubernetes.logs import check
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes as Actors
+from kubeproof.conformance.systems.kubernetes.logs.readers import exports, parallel, pieces
+from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Journal, Servers
 from kubeproof.conformance.workers.processes import Processes, processes
 from tests.conformance.systems.kubernetes.logs.test_exports import ENVELOPES, election, lines, without_bodies
 from tests.recorded import TESTDATA, needs_recordings

@@ -13,7 +13,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.report.results import lines_for_people
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from kubeproof.conformance.systems.kubernetes.logs.properties import PROPERTIES
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import PROPERTIES
 from kubeproof.models import catalogue
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, Logs, pod_spec, story, time
 

@@ -1,0 +1,137 @@
+"""Reads the bodies of writes: their preconditions and options."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+from msgspec import Raw, Struct
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Fields, Parts
+
+NO_BODY = Raw(b"")
+
+
+class Body(Struct, gc=False):
+    """The `version` and `uid` that a write requires of the object, the node that is the `target` of a binding, and options."""
+
+    version: str = ""
+    uid: str = ""
+    target: str = ""
+    dry_run: bool = False
+    propagation: str | None = None
+    is_eviction: bool = False
+    sent: Sent | list[Operation] | None = None
+
+
+class Preconditions(Fields, frozen=True):
+    """What a write requires of the object."""
+
+    uid: str | None = None
+    resource_version: str | None = None
+
+
+class _SentMetadata(Preconditions, frozen=True):
+    labels: Raw = NO_BODY
+    annotations: Raw = NO_BODY
+    owner_references: Raw = NO_BODY
+    finalizers: Raw = NO_BODY
+
+
+class Sent(Parts, frozen=True):
+    """An object, or a patch in its shape. Only a whole object or an applied one has a `kind`."""
+
+    kind: Raw = NO_BODY
+    metadata: _SentMetadata | None = None
+
+
+class _Target(Fields, frozen=True):
+    name: str = ""
+
+
+class _DeleteOptions(Fields, frozen=True):
+    preconditions: Preconditions | None = None
+    dry_run: tuple[str, ...] | None = None
+    propagation_policy: str | None = None
+    orphan_dependents: bool | None = None
+
+
+class _Created(Fields, frozen=True):
+    """Custom resources may have any value under the names of a Binding's and an Eviction's fields."""
+
+    kind: str = ""
+    metadata: Preconditions | None = None
+    target: Raw = NO_BODY
+    delete_options: Raw = NO_BODY
+
+
+class Operation(Fields, frozen=True):
+    """A step of a JSON patch."""
+
+    op: str = ""
+    path: str = ""
+    value: Any = None
+    from_: str = msgspec.field(default="", name="from")
+
+
+class _NamespaceSpec(Fields, frozen=True):
+    finalizers: tuple[str, ...] | None = None
+
+
+class _Namespace(Fields, frozen=True):
+    spec: _NamespaceSpec = _NamespaceSpec()
+
+
+_changed = msgspec.json.Decoder(Sent | list[Operation] | None).decode
+_created = msgspec.json.Decoder(_Created | None).decode
+_deletion = msgspec.json.Decoder(_DeleteOptions | None).decode
+_preconditions = msgspec.json.Decoder(Preconditions | None).decode
+_target = msgspec.json.Decoder(_Target).decode
+NOTHING_SENT = Body()
+_NONE = Preconditions()
+
+
+def body_of(raw: Raw, verb: str) -> Body:
+    """What a write has sent. Raises ValidationError."""
+    if not raw:
+        return NOTHING_SENT
+    if verb == "create":
+        return _creation(raw)
+    if verb in ("delete", "deletecollection"):
+        options = _deletion(raw) or _DeleteOptions()
+        wanted = options.preconditions or _NONE
+        return Body(
+            wanted.resource_version or "",
+            wanted.uid or "",
+            "",
+            bool(options.dry_run),
+            "Orphan" if options.orphan_dependents else options.propagation_policy,
+        )
+    sent = _changed(raw)
+    if isinstance(sent, list):
+        values = {each.path: each.value for each in sent if each.op in ("test", "replace", "add") and isinstance(each.value, str)}
+        return Body(values.get("/metadata/resourceVersion", ""), values.get("/metadata/uid", ""), sent=sent)
+    if sent is None or sent.metadata is None:
+        return Body(sent=sent)
+    return Body(sent.metadata.resource_version or "", sent.metadata.uid or "", sent=sent)
+
+
+def _creation(raw: Raw) -> Body:
+    sent = _created(raw)
+    if sent is None:
+        return NOTHING_SENT
+    if sent.kind == "Eviction":
+        return msgspec.structs.replace(body_of(sent.delete_options, "delete"), is_eviction=True)
+    if sent.kind in ("Binding", "") and sent.target:
+        return Body(uid=(sent.metadata or _NONE).uid or "", target=_target(sent.target).name)
+    return NOTHING_SENT
+
+
+def deleted_uid(details: Raw) -> str:
+    """The uid in the Status with which a server responds to a deletion."""
+    return ((_preconditions(details) if details else None) or _NONE).uid or ""
+
+
+def has_finalizers_in_spec(resource: str, content: bytes) -> bool:
+    """Whether this is a Namespace whose content is still being deleted."""
+    return resource == "namespaces" and bool(msgspec.json.decode(content, type=_Namespace).spec.finalizers)

@@ -1,0 +1,216 @@
+"""The clocks of machines: how much they differ, and between which revisions a request therefore took effect."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from operator import attrgetter
+from typing import NamedTuple
+
+from msgspec import Struct
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
+
+CLOCKS_DIFFER_S = 3.0
+"""Clocks are assumed to differ by no more than this, unless the order of writes proves that they do."""
+
+_at = attrgetter("at")
+_began = attrgetter("began")
+_ended = attrgetter("ended")
+
+
+def seconds_between(begin: str, end: str) -> float | None:
+    """The time between two times in objects; None if one of them is not a time."""
+    try:
+        return (datetime.fromisoformat(end) - datetime.fromisoformat(begin)).total_seconds()
+    except (ValueError, TypeError):
+        return None
+
+
+def time_text(time: float) -> str:
+    """A time as Kubernetes writes it."""
+    try:
+        return datetime.fromtimestamp(time, UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+    except (ValueError, OverflowError):
+        return f"{time} s"
+
+
+@dataclass(slots=True)
+class Clock:
+    """The times of one log.
+
+    It `is_one` machine's if that is known, and `is_mixed` if the opposite is. `disorder` is the most by which a line is older
+    than an earlier one, as after a step of the clock.
+    """
+
+    is_one: bool = False
+    is_mixed: bool = False
+    disorder: float = 0.0
+    earliest: float = 0.0
+    latest: float = 0.0
+    restarts: list[float] = field(default_factory=list)
+    """For each process of an API server, the time of the last line before it."""
+    count: int = 0
+    """The number of its writes."""
+    responses: list[Request] = field(default_factory=list)
+    """Ascending by version and by end: each is the first to end of those with its version or a later one."""
+    writes: list[Request] = field(default_factory=list)
+    """Ascending by version and by start: each is the last to begin of those with its version or an earlier one."""
+
+
+class Window(NamedTuple):
+    """A request took effect `after` one response, and `before` one write. None if the logs have no such line."""
+
+    request: Request
+    after: Request | None
+    before: Request | None
+    is_trusting: bool = False
+
+    @property
+    def first(self) -> int:
+        """The first revision that the store may have had when the request took effect."""
+        return self.after.at if self.after else 0
+
+    @property
+    def last(self) -> int | None:
+        """The last such revision."""
+        return self.before.at - 1 if self.before else None
+
+
+class Moment(Struct, gc=False):
+    """A change was made between the start of one write and the end of another, which may be its own."""
+
+    after: Request | None
+    before: Request | None = None
+
+
+class Clocks:
+    """Takes requests in the order of their versions, which is the order in which the store committed them.
+
+    `shown_s` is by how much that order proves clocks to differ. It may still grow, so violations that rest on times are
+    confirmed when all is read. `now` is when the latest write began.
+    """
+
+    def __init__(self) -> None:
+        self.all: list[Clock] = []
+        self.now = self.shown_s = 0.0
+        self._active: dict[int, Clock] = {}
+        self._went_back = False
+        self._previous: Request | None = None
+        self._moment: Moment | None = None
+
+    def add(self, *, is_one: bool = False) -> int:
+        """The number of a new clock."""
+        self.all.append(Clock(is_one))
+        return len(self.all) - 1
+
+    def take(self, request: Request) -> Request | None:
+        """Take a response with a version. Returns a write with no later version that began after it on the same machine."""
+        clock = self._active.get(request.clock) or self._active.setdefault(request.clock, self.all[request.clock])
+        responses = clock.responses
+        writes = clock.writes
+        ended = request.ended
+        while responses and responses[-1].ended >= ended:
+            responses.pop()
+        if not responses or responses[-1].at != request.at:
+            responses.append(request)
+        later = self._out_of_order(clock, request) if ended < self.now else None
+        if request.is_new:
+            began = request.began
+            clock.count += 1
+            if not writes or began > writes[-1].began:
+                writes.append(request)
+                if began > self.now:
+                    self.now = began
+            self._previous = request
+            if self._moment:
+                self._moment.before = request
+                self._moment = None
+        return later
+
+    def _out_of_order(self, clock: Clock, request: Request) -> Request | None:
+        if not self._went_back:
+            self.shown_s = max(self.shown_s, self.now - request.ended)
+        if not clock.writes or clock.writes[-1].began <= request.ended + clock.disorder:
+            return None
+        clock.is_mixed = clock.is_mixed or not clock.is_one
+        return clock.writes[-1] if clock.is_one else None
+
+    def has_write_since(self, request: Request) -> bool:
+        """Whether one of the writes taken so far began after a request did, by its clock."""
+        writes = self.all[request.clock].writes
+        return bool(writes) and writes[-1].began >= request.began
+
+    def go_back(self) -> None:
+        """Versions were given out twice, so that their order is not that of the writes."""
+        self.shown_s = 0.0
+        self._went_back = True
+
+    def forget(self, at: int) -> None:
+        """Drop the requests before a version."""
+        for number, clock in list(self._active.items()):
+            for requests in (clock.responses, clock.writes):
+                del requests[: bisect_left(requests, at, key=_at)]
+            if not clock.responses and not clock.writes:
+                del self._active[number]
+
+    def margin(self, clock: int, other: int, *, is_trusting: bool = False) -> float:
+        """The least difference between two times that proves their order.
+
+        A log may have the lines of several servers. One who `is_trusting` takes it for one server's until that is disproven.
+        """
+        own = self.all[clock]
+        if clock == other and not own.is_mixed and (own.is_one or is_trusting):
+            return min(own.disorder, CLOCKS_DIFFER_S + self.shown_s)
+        return CLOCKS_DIFFER_S + self.shown_s
+
+    def precedes(self, first: Request, second: Request, *, is_trusting: bool = False) -> bool:
+        """Whether the first request certainly ended before the second one began."""
+        return second.began - first.ended > self.margin(first.clock, second.clock, is_trusting=is_trusting)
+
+    def window(self, request: Request, *, is_trusting: bool = False) -> Window:
+        """Between which of the requests taken so far this one took effect."""
+        after = before = None
+        for number, clock in self._active.items():
+            margin = self.margin(number, request.clock, is_trusting=is_trusting)
+            index = bisect_left(clock.responses, request.began - margin, key=_ended)
+            if index and (after is None or clock.responses[index - 1].at > after.at):
+                after = clock.responses[index - 1]
+            index = bisect_right(clock.writes, request.ended + margin, key=_began)
+            if index < len(clock.writes) and (before is None or clock.writes[index].at < before.at):
+                before = clock.writes[index]
+        return Window(request, after, before, is_trusting)
+
+    def confirms(self, window: Window) -> bool:
+        """Whether a window is right by what is known of the clocks now."""
+        request, after, before, is_trusting = window
+        pairs = ((after, request), (request, before))
+        return all(self.precedes(first, second, is_trusting=is_trusting) for first, second in pairs if first and second)
+
+    def find_common_time(self) -> tuple[float, float]:
+        """Return from when until when the most audit logs run at the same time. Rotated files follow each other."""
+        spans = [(clock.earliest, clock.latest) for clock in self.all if clock.earliest]
+        counts = {time: sum(begin <= time <= end for begin, end in spans) for span in spans for time in span}
+        most = max(counts.values(), default=0)
+        times = [time for time, count in counts.items() if count == most]
+        return min(times, default=0.0), max(times, default=0.0)
+
+    def is_near_crash(self, request: Request) -> bool:
+        """Whether an API server ended at about that time. The requests that it was serving are in no log."""
+        ends = [end for clock in self.all if clock.restarts for end in (*clock.restarts, clock.latest)]
+        margin = CLOCKS_DIFFER_S + self.shown_s
+        return any(request.began - margin <= end <= request.ended + margin for end in ends)
+
+    def moment(self, write: Request | None) -> Moment:
+        """When the latest change was made. If no log has its write, the writes before and after it tell."""
+        if write is not None:
+            return Moment(write, write)
+        self._moment = self._moment or Moment(self._previous)
+        return self._moment
+
+    def is_within(self, seconds: float, begin: Moment, end: Moment) -> bool:
+        """Whether the writes around two changes, if the logs have them, confirm that less time has passed between them."""
+        first = begin.after
+        last = end.before
+        return first is None or last is None or last.ended - first.began + self.margin(first.clock, last.clock) < seconds

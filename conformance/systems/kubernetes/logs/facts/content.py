@@ -1,0 +1,103 @@
+"""Compares the JSON of objects, as far as two correct responses must agree."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+import msgspec
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, REDUCED
+from kubeproof.conformance.systems.kubernetes.logs.facts.reduction import reduced
+
+SHOWN = 60
+"""The number of characters of a value that a message repeats."""
+_KIND = re.compile(rb'\{"kind":"[^"]*","apiVersion":"[^"]*",')
+_PARTIAL_KIND = b'{"kind":"PartialObjectMetadata","apiVersion":"meta.k8s.io/v1",'
+_ONLY_METADATA = _PARTIAL_KIND + b'"metadata":{'
+_EMPTY: tuple[Any, ...] = (None, {}, [])
+"""Encoders differ in whether they write these."""
+
+
+Path = tuple[str | int, ...]
+
+
+class Difference(NamedTuple):
+    """A field, and its two values; None where it is absent."""
+
+    path: Path
+    first: Any
+    second: Any
+
+    @property
+    def field(self) -> str:
+        return "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in self.path).removeprefix(".")
+
+    @property
+    def texts(self) -> tuple[str, str, str]:
+        """The field and the values, for a message."""
+        return self.field, _text(self.first), _text(self.second)
+
+
+def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> Iterator[Difference]:
+    """The fields in which two sightings of a version differ."""
+    if _is_part(first, second) or _is_part(second, first):
+        return
+    one = _comparable(first)
+    other = _comparable(second)
+    if first_form != second_form and REDUCED in (first_form, second_form):
+        one = reduced(one)
+        other = reduced(other)
+        first_form, second_form = (form if form == PARTIAL else "" for form in (first_form, second_form))
+    if first_form != second_form and ((first_form and second_form) or PARTIAL in (first_form, second_form)):
+        # Conversion between API versions changes all but the metadata, and keeps in annotations what a version lacks.
+        one, other = ({"metadata": {**each["metadata"], "annotations": None}} for each in (one, other))
+    if _canonical(one) != _canonical(other):
+        yield from differences((), one, other)
+
+
+def _is_part(part: bytes, whole: bytes) -> bool:
+    """Whether the bytes alone prove that one is the other as an item of a list, which lacks its kind, or as its metadata."""
+    kind = _KIND.match(whole)
+    if kind is None:
+        return False
+    if part.startswith(_ONLY_METADATA):
+        return whole.startswith(part[len(_PARTIAL_KIND) : -1], kind.end())
+    return whole[kind.end() :] == part[1:]
+
+
+def _comparable(content: bytes) -> dict[str, Any]:
+    """Items of lists have no kind, and audit policies, kubectl and recorders omit managedFields."""
+    value: dict[str, Any] = msgspec.json.decode(content)
+    metadata = value.setdefault("metadata", {})
+    for part, field in ((value, "kind"), (value, "apiVersion"), (metadata, "managedFields"), (metadata, "selfLink")):
+        part.pop(field, None)
+    return value
+
+
+_canonical = msgspec.json.Encoder(order="sorted").encode
+
+
+def differences(path: Path, one: Any, other: Any) -> Iterator[Difference]:
+    """The fields in which two values differ."""
+    if isinstance(one, dict | None) and isinstance(other, dict | None):
+        one = one or {}
+        other = other or {}
+        for key in sorted(one.keys() | other.keys()):
+            yield from differences((*path, key), one.get(key), other.get(key))
+    elif isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
+        for index, pair in enumerate(zip(one, other, strict=True)):
+            yield from differences((*path, index), *pair)
+    elif not _is_equal(one, other) and not (one in _EMPTY and other in _EMPTY):
+        yield Difference(path, one, other)
+
+
+def _is_equal(one: Any, other: Any) -> bool:
+    """In Python, unlike in JSON, true equals 1."""
+    return bool(one == other) and isinstance(one, bool) == isinstance(other, bool)
+
+
+def _text(value: Any) -> str:
+    text = "nothing" if value is None else _canonical(value).decode()
+    return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."

@@ -1,0 +1,88 @@
+"""The revisions in which watches have every change of an object."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections import defaultdict
+from operator import attrgetter
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS
+from kubeproof.conformance.systems.kubernetes.logs.facts.streams import EVERYTHING, Span, Stream
+
+Scope = tuple[str, str]
+"""A resource, and a namespace or ""."""
+
+
+class Coverage:
+    """`names` are those of the streams that cover anything.
+
+    It `is_total` for a single watch that is checked while it goes on: no change of its objects is missing.
+    """
+
+    def __init__(self) -> None:
+        self.is_total = False
+        self.names: dict[int, str] = {}
+        self.namespaces: dict[int, str] = {}
+        self.selective: dict[str, list[Stream]] = defaultdict(list)
+        """By resource, the streams whose selectors are known."""
+        self.opened: dict[int, Stream] = {}
+        self._spans: dict[Scope, list[Span]] = {}
+        self._merged: dict[Scope, list[Span]] = {}
+        self._ahead: dict[Scope, list[Span]] = {}
+        self._open: dict[Scope, list[Span]] = defaultdict(list)
+
+    def add(self, stream: Stream) -> None:
+        """Take a stream that has been read to its end."""
+        self.opened[stream.number] = stream
+        self.namespaces[stream.number] = stream.namespace
+        if (spans := stream.all_spans()) and stream.selectors:
+            self.selective[stream.resource].append(stream)
+        elif spans and stream.shows_all:
+            self.names[stream.number] = stream.name
+            self._spans.setdefault((stream.resource, stream.namespace), []).extend(spans)
+
+    def has_all(self, resource: str) -> bool:
+        """Whether a stream has all objects of a resource at some time."""
+        return (resource, "") in self._spans
+
+    def covers(self, resource: str, name: str, begin: int, end: int) -> bool:
+        """Whether the streams have all changes of an object after `begin`, up to `end`. Without a name, those of all objects."""
+        if not self.names or begin >= end:
+            return self.is_total or begin >= end
+        scope = self._scope(resource, name)
+        if scope not in self._merged:
+            self._merged[scope] = _merged(self._of(scope))
+        spans = self._merged[scope]
+        index = bisect_right(spans, begin, key=attrgetter("begin"))
+        return index > 0 and end <= spans[index - 1].end
+
+    def streams(self, resource: str, name: str, at: int) -> list[int]:
+        """The streams that must have a change. Versions are given in ascending order."""
+        scope = self._scope(resource, name)
+        if scope not in self._ahead:
+            self._ahead[scope] = self._of(scope)[::-1]
+        ahead = self._ahead[scope]
+        spans = self._open[scope]
+        while ahead and ahead[-1].begin < at:
+            spans.append(ahead.pop())
+        spans[:] = [span for span in spans if span.end >= at]
+        return [span.stream for span in spans]
+
+    def _scope(self, resource: str, name: str) -> Scope:
+        scope = resource, name.partition("/")[0]
+        return scope if scope in self._spans else (resource, "")
+
+    def _of(self, scope: Scope) -> list[Span]:
+        resource = scope[0]
+        scopes = {scope, (resource, ""), (resource if resource == EVENTS else EVERYTHING, "")}
+        return sorted(span for each in scopes for span in self._spans.get(each, ()))
+
+
+def _merged(spans: list[Span]) -> list[Span]:
+    merged: list[Span] = []
+    for span in spans:
+        if merged and span.begin <= merged[-1].end:
+            merged[-1] = merged[-1]._replace(end=max(span.end, merged[-1].end))
+        else:
+            merged.append(span)
+    return merged

@@ -1,0 +1,194 @@
+"""Finds what an object lacks of the body of a write.
+
+Servers fill in defaults, prune unknown fields and omit empty ones, so a field that is absent is usually no loss. An audit event
+does not tell a merge patch from a strategic one, so an item of a list may be at any position.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+from fractions import Fraction
+from functools import partial
+from operator import attrgetter
+from typing import Any
+
+import msgspec
+from msgspec import Raw
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import NO_BODY, Body, Operation, Sent, body_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import seconds_between
+from kubeproof.conformance.systems.kubernetes.logs.facts.content import Difference, Path
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, Request
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Document, decode_document
+from kubeproof.conformance.systems.kubernetes.objects.fields import amount
+
+Readers = dict[Path, Callable[[Any], Any]]
+_STATUS: Readers = {("status",): attrgetter("status")}
+"""Only the subresource writes the status, and it writes nothing else."""
+_NAMES = "spec", "data", "rules", "subjects", "endpoints"
+_PARTS: Readers = {(name,): attrgetter(name) for name in _NAMES}
+_ALL: Readers = _PARTS | {("metadata", name): attrgetter(f"metadata.{name}") for name in ("labels", "annotations", "finalizers")}
+_ALL["metadata", "ownerReferences"] = attrgetter("metadata.owner_references")
+_read_raw = attrgetter(*_NAMES, "metadata.labels", "metadata.annotations", "metadata.owner_references")
+"""Returns all parts as bytes, except for the finalizers."""
+_TEMPLATE = ("spec.template.metadata.labels", "spec.template.metadata.annotations")
+_STORED = {
+    "configmaps": ("data",),
+    "deployments": ("spec.paused", *_TEMPLATE),
+    "nodes": ("spec.unschedulable", "spec.taints"),
+    **dict.fromkeys(("daemonsets", "replicasets", "statefulsets"), _TEMPLATE),
+    **dict.fromkeys(("cronjobs", "jobs"), ("spec.suspend",)),
+}
+_SET_BY_SERVERS = re.compile(
+    r"\$.*|autoscaling\.alpha\..*|deprecated\.daemonset\..*|kubernetes\.io/metadata\.name|imagePullPolicy|serviceAccount"
+    r"|terminationGracePeriodSeconds|tolerations|qosClass|podIPs?|clusterIPs?|ipFamil.*|lastPhaseTransitionTime"
+)
+"""The directives of strategic merge patches, and the fields that kube-apiserver or its admission plugins may overwrite."""
+_REWRITTEN = frozenset({"certificatesigningrequests", "namespaces", "secrets"})
+"""Servers overwrite more of these than their metadata."""
+_MUTATED = re.compile(rb'mutation\.webhook\.admission\.k8s\.io/(\w+)": ?"(?:[^"\\]|\\.)*mutated\\": ?true')
+Counts = Callable[[Difference], bool]
+
+
+def find_loss(body: Body, response: Document, resource: str, request: Request, annotations: Raw = NO_BODY) -> Difference | None:
+    """The first field that an accepted write has sent, that its object does not have, and that no webhook has changed."""
+    for part in _differing_parts(body, response, request):
+        is_applied = request.verb != "update" and isinstance(body.sent, Sent) and bool(body.sent.kind)
+        if loss := _first_loss(*part, partial(_counts, resource, is_applied, annotations)):
+            return loss
+    return None
+
+
+def _counts(resource: str, is_applied: bool, annotations: Raw, loss: Difference) -> bool:
+    """Whether neither a default, nor pruning, nor admission explains a loss."""
+    if loss.first is None and (isinstance(loss.second, dict) or is_applied):
+        return False  # an emptied map may get defaults, and a null in an applied object leaves the values of other owners
+    is_defaulted = loss.first in (None, "") or (repr(loss.first) == "0" and loss.path[-1] != "replicas")
+    if (loss.second is None or is_defaulted) and not is_stored(resource, loss):
+        return False
+    if resource in _REWRITTEN and loss.path[0] != "metadata":
+        return False
+    return not any(_overlap(loss.path, path) for path in _mutated_paths(bytes(annotations)))
+
+
+def has_effect_of(content: bytes, outcome: Outcome) -> bool:
+    """Whether an object has every field that a write has sent."""
+    parts = _differing_parts(body_of(Raw(outcome.sent), "update"), decode_document(content), outcome.request)
+    return not any(_first_loss(*part, bool) for part in parts)
+
+
+def is_mutated(annotations: bytes) -> bool:
+    """Whether the annotations of an audit event say that a webhook has changed the object."""
+    return b"mutated" in annotations and bool(_MUTATED.search(annotations))
+
+
+def is_stored(resource: str, difference: Difference) -> bool:
+    """Whether servers neither default nor prune a field, so that its absence means something."""
+    return difference.field.startswith(("metadata.", *_STORED.get(resource, ())))
+
+
+def _differing_parts(body: Body, response: Document, request: Request) -> list[tuple[Path, Any, Any]]:
+    """The parts that a write has sent, as merge patches, each with its path and its value in the object."""
+    sent = body.sent
+    is_status = request.subresource == "status"
+    if not isinstance(sent, Sent):
+        return list(_operations(sent or [], response, _STATUS if is_status else _ALL))
+    if not is_status and sent.metadata and not sent.metadata.finalizers and _read_raw(sent) == _read_raw(response):
+        return []  # Most updates return byte for byte.
+    found = []
+    readers = _STATUS if is_status else _PARTS if sent.metadata is None else _ALL
+    for path, read in readers.items():
+        if (raw := read(sent)) and raw != (stored := read(response)):
+            wanted = _decode(raw)
+            value = _decode(stored)
+            if request.verb == "update" and path[-1] in ("labels", "data") and type(wanted) is type(value) is dict:
+                wanted = dict.fromkeys(value) | wanted  # an update clears what it omits
+            found.append((path, wanted, value))
+    return found
+
+
+def _decode(part: Raw | tuple[str, ...] | None) -> Any:
+    if not part:
+        return None
+    return list(part) if isinstance(part, tuple) else msgspec.json.decode(part)
+
+
+def _operations(operations: list[Operation], response: Document, parts: Readers) -> Iterator[tuple[Path, Any, Any]]:
+    """The steps of a JSON patch that no later one overwrites."""
+    changes = [each for each in operations if each.op != "test"]
+    for number, operation in enumerate(changes, 1):
+        path = _path_of(operation.path)
+        wanted = operation.value
+        part = path[: 2 if path[:1] == ("metadata",) else 1]
+        later = [_path_of(pointer) for each in changes[number:] for pointer in (each.path, each.from_) if pointer]
+        if part in parts and not operation.from_ and not any(_overlap(path, each) for each in later):
+            for key in reversed(path[len(part) :]):
+                wanted = [wanted] if isinstance(key, int) else {key: wanted}
+            yield part, wanted, _decode(parts[part](response))
+
+
+def _path_of(pointer: str) -> Path:
+    keys = [key.replace("~1", "/").replace("~0", "~") for key in pointer.split("/")[1:]]
+    return tuple(0 if key.isdecimal() or key == "-" else key for key in keys)
+
+
+def _overlap(one: Path, other: Path) -> bool:
+    """Whether a field may be a part of the other one. Items of a list may have moved."""
+    return all(first == second or isinstance(first, int) for first, second in zip(one, other, strict=False))
+
+
+def _mutated_paths(annotations: bytes) -> Iterator[Path]:
+    """What webhooks have changed: anything, unless their patch is logged (Kubernetes, "Dynamic admission control")."""
+    for call in _MUTATED.findall(annotations):
+        patch = msgspec.json.decode(annotations, type=dict[str, Any]).get(f"patch.webhook.admission.k8s.io/{call.decode()}", "")
+        yield from map(_path_of, re.findall(r'"(?:path|from)": ?"([^"]*)"', str(patch)) or [""])
+
+
+def _first_loss(path: Path, wanted: Any, value: Any, counts: Counts) -> Difference | None:
+    if isinstance(wanted, dict):
+        if not isinstance(value, dict | None):
+            return None
+        for key, part in wanted.items():
+            stored = value.get(key) if value else None
+            if part == stored or _SET_BY_SERVERS.fullmatch(key):
+                continue
+            if loss := _first_loss((*path, key), part, stored, counts):
+                return loss
+        return None
+    if isinstance(wanted, list):
+        is_lost = isinstance(value, list | None) and not all(_has_item(path, each, value or [], counts) for each in wanted)
+        is_lost = is_lost and not _repeats_key(wanted)
+    else:
+        is_lost = wanted != value and bool(wanted or value) and not _is_normalised(wanted, value)
+    return loss if is_lost and counts(loss := Difference(path, wanted, value)) else None
+
+
+def _repeats_key(items: list[Any]) -> bool:
+    """A strategic merge patch keeps only one of the items that have the same key, such as a port with two protocols."""
+    keys = [each.get("containerPort") or each.get("port") or each.get("name") or each for each in items if type(each) is dict]
+    return any(keys.count(key) > 1 for key in keys)
+
+
+def _has_item(path: Path, wanted: Any, items: list[Any], counts: Counts) -> bool:
+    if wanted is None or wanted in items:
+        return True
+    if not isinstance(wanted, dict):
+        return any(_first_loss(path, wanted, item, counts) is None for item in items)
+    for item in items:  # most items have only gained fields, which is fast to find
+        if type(item) is dict and wanted.items() <= item.items():
+            return True
+    is_present = any(_first_loss((*path, 0), wanted, item, counts) is None for item in items)
+    return not is_present if wanted.get("$patch") == "delete" else is_present or "$patch" in wanted
+
+
+def _is_normalised(wanted: Any, value: Any) -> bool:
+    """Servers write times in UTC and whole seconds, and quantities in a canonical form, rounded up to thousandths."""
+    if not isinstance(value, str) or wanted is None or value[:1].isalpha():
+        return False
+    if (seconds := seconds_between(wanted, value)) is not None:
+        return abs(seconds) < 1
+    try:
+        return 0 <= amount(value) - amount(wanted) < Fraction(1, 1000)
+    except msgspec.ValidationError:
+        return False

@@ -1,0 +1,169 @@
+"""What the logs of a control plane contain, whatever their format.
+
+A `Sighting` is one version of one object, a `Listing` the names in a list, and an `Outcome` a response without a version. The
+first two are checked in the order of their resourceVersions, `at`, which is the only order that all servers share.
+
+`place` is the number of a line over all files. Times are seconds since the epoch, on the `clock` with that number.
+"""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Lease
+
+# The types of change that a sighting leaves possible, as bits. Sightings of one version must have a type in common.
+ADDED = 1
+MODIFIED = 2
+DELETED = 4
+PRESENT = ADDED | MODIFIED
+LEFT = MODIFIED | DELETED
+"""The object has left a watch: it was deleted, or the selector no longer matches it."""
+
+# The sources of sightings.
+WRITE = "write"
+GET = "get"
+LIST = "list"
+WATCH = "watch"
+ETCD = "etcd"
+
+PARTIAL = "partial"
+"""The form of a PartialObjectMetadata."""
+REDUCED = "reduced"
+"""The form of an object that has only the fields of reduction.py."""
+NO_STREAM = -1
+NO_ACTOR = 0
+
+
+class Request(Struct, array_like=True, gc=False):
+    """A request with its times. `at` is the version in its response, and `expected` the one that it has sent; 0 if there is none.
+
+    It `is_new` if it has certainly made that version. A patch or a second deletion may change nothing, and return an old one.
+    """
+
+    at: int
+    place: int
+    began: float
+    ended: float
+    clock: int
+    verb: str
+    actor: int = NO_ACTOR
+    expected: int = 0
+    expected_uid: str = ""
+    is_new: bool = False
+    sender: str = ""
+    """The controller, component or user, if an audit log has the request."""
+    subresource: str = ""
+    replicas: int | None = None
+    """Those in the response of the subresource `scale`."""
+
+
+class Sighting(Struct, array_like=True, gc=False, tag=0):
+    """A version of the object `name`, which is NAMESPACE/NAME.
+
+    `content` is its JSON, if the line has it, and `form` the apiVersion of that. `request` is a write, or a read of the latest
+    state. The version was still the latest at the revision `until`. A stream that may have a selector has it in its `leg`.
+    """
+
+    at: int
+    place: int
+    source: str
+    change: int
+    resource: str
+    name: str
+    uid: str = ""
+    content: bytes = b""
+    form: str = ""
+    request: Request | None = None
+    until: int = 0
+    stream: int = NO_STREAM
+    leg: int | None = None
+    spec: int | None = None
+    """A checksum of its spec, if it has a generation. It spares most comparisons of two versions."""
+    loss: tuple[str, ...] | None = None
+    """A field that its write has sent, with that value and the one in the response. Empty if there is none; None if unknown."""
+    sent: bytes = b""
+    """The body of a patch that is compared only if it may have changed nothing."""
+    heartbeat: Lease | None = None
+    """The Lease of a node after an update that has met its preconditions and lost no field, and is not being deleted."""
+
+
+class Scope(Struct, array_like=True, gc=False, frozen=True):
+    """The objects that a list is about."""
+
+    namespace: str = ""
+    labels: str = ""
+    fields: str = ""
+
+
+class Page(Struct, array_like=True, gc=False, frozen=True):
+    """A part of a list: the `token` that was sent, and the `next_token` and the number of `remaining` items in the response."""
+
+    began: float
+    limit: int
+    token: str
+    next_token: str
+    remaining: int | None
+
+
+class Listing(Struct, array_like=True, gc=False, tag=1):
+    """A list at a revision, with the name and version of each item; None if the line does not have them.
+
+    `request` is given if it asked for the latest state. Otherwise it may have asked for revisions from `oldest` to `newest`.
+    """
+
+    at: int
+    place: int
+    resource: str
+    items: list[tuple[str, int]] | None
+    scope: Scope = Scope()
+    request: Request | None = None
+    oldest: int = 0
+    newest: int = 0
+    count: int | None = None
+    """The number of items, where the line has only that."""
+    stream: int = NO_STREAM
+    """The stream that begins with it, and has its namespace."""
+    page: Page | None = None
+
+
+# The results of requests whose responses have no version.
+BOUND = "bound"
+DELETING = "deleting"
+REMOVED = "removed"
+ACCEPTED = "accepted"
+NOT_FOUND = "not found"
+EXISTS = "exists"
+CONFLICT = "conflict"
+REJECTED = "rejected"
+FOUND = "found"
+UNKNOWN = "unknown"
+SUCCESSES = frozenset({BOUND, DELETING, REMOVED, ACCEPTED})
+
+
+class Outcome(Struct, array_like=True, gc=False, tag=2):
+    """A response without a version, which only its times place in the history.
+
+    `node` is the target of a binding, and `sent` the body of a write.
+    """
+
+    ended: float
+    request: Request
+    result: str
+    resource: str
+    name: str
+    uid: str = ""
+    node: str = ""
+    subresource: str = ""
+    sent: bytes = b""
+
+
+Fact = Sighting | Listing | Outcome
+
+
+class Malformed(Exception):
+    """A line has something that no server writes."""
+
+    def __init__(self, place: int, problem: str) -> None:
+        super().__init__(problem)
+        self.place = place

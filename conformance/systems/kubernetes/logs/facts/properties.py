@@ -1,0 +1,271 @@
+"""The properties of a control plane's logs, and the verdicts that rules give on them."""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Callable
+from typing import NamedTuple
+
+ONE_LEADER = "one_active_leader"
+"""The id of the property that both audit logs and the ordinary logs of components can violate."""
+KEPT = 20
+"""So many violations of a property are reported."""
+SUSPECTED = 1000
+"""So many suspicions wait for the lines that may confirm them."""
+
+
+class Property(NamedTuple):
+    """A property is checked if the logs have what it `needs`. `guard` names the specification, action and guard that enforce it.
+
+    One that `needs_order` cannot be checked once versions were given out twice.
+    """
+
+    id: str
+    sentence: str
+    needs: str
+    guard: tuple[str, str, str] | None = None
+    needs_order: bool = True
+
+
+PROPERTIES = (
+    Property(
+        "no_change_after_delete",
+        "An object that was deleted never changes again; a new one of the same name has a new uid.",
+        "changes after a deletion",
+        ("api", "update", "exists"),
+        needs_order=False,
+    ),
+    Property(
+        "revision_not_reused",
+        "After a restore of etcd, writes get resourceVersions that were never given out before.",
+        "two writes in audit logs or logs of clients",
+        ("backup", "restore", "bump_exceeds_lost"),
+        needs_order=False,
+    ),
+    Property(
+        "revision_unique",
+        "A resourceVersion belongs to one change of one object, and always has the same content.",
+        "two lines with resourceVersions",
+        ("api", "create", "next_version"),
+    ),
+    Property(
+        "cas_no_lost_update",
+        "An update, patch or deletion with a resourceVersion is accepted only if that is the latest one.",
+        "writes with a resourceVersion, and earlier versions of their objects",
+        ("api", "update", "resource_version"),
+    ),
+    Property(
+        "watch_unique",
+        "A watch delivers each change once.",
+        "two events of a watch",
+        ("watch", "receive_events", "in_order"),
+        needs_order=False,
+    ),
+    Property(
+        "watch_bookmark",
+        "A bookmark comes after all changes up to its resourceVersion, and never goes back.",
+        "bookmarks, and other events of their watches",
+        ("watch", "send_progress", "synced"),
+        needs_order=False,
+    ),
+    Property(
+        "watch_resumable",
+        "A watch that continues from a resourceVersion delivers only later changes.",
+        "events of watches that continue from a resourceVersion",
+        ("watch", "receive_events", "behind_revision"),
+        needs_order=False,
+    ),
+    Property(
+        "watch_ordered",
+        "A watch delivers changes in the order of their resourceVersions.",
+        "two events of a watch",
+        ("watch", "receive_events", "in_order"),
+        needs_order=False,
+    ),
+    Property(
+        "delete_hits_uid",
+        "A deletion or another write with the precondition of a uid affects only the object with this uid.",
+        "deletions with the precondition of a uid",
+        ("api", "delete", "uid_precondition"),
+        needs_order=False,
+    ),
+    Property(
+        "bind_once",
+        "A pod is bound at most once, to the node that the binding names, and stays there.",
+        "pods that are bound, and another line about them",
+        ("scheduling", "bind", "not_bound"),
+    ),
+    Property(
+        "bind_to_existing_node",
+        "A pod is bound to a node that exists.",
+        "pods that are bound while a recorded watch has all nodes",
+        ("scheduling", "assume", "sees_node"),
+    ),
+    Property(
+        "bind_within_capacity",
+        "A pod is bound only to a node whose allocatable resources suffice for the requests of all its pods.",
+        "pods that are bound to nodes with status.allocatable",
+        ("scheduling", "assume", "fits"),
+    ),
+    Property(
+        "quota_never_exceeded",
+        "The objects that a ResourceQuota counts do not grow beyond its limits, nor does its status.",
+        "ResourceQuotas with limits, and changes of them or of what they count",
+        ("admission", "reserve", "is_free"),
+    ),
+    Property(
+        "unique_cluster_ip",
+        "No two Services have the same cluster IP at the same time.",
+        "two Services with cluster IPs",
+        ("admission", "reserve", "is_free"),
+    ),
+    Property(
+        "release_only_own",
+        "Only the process that holds a Lease releases it.",
+        "releases of Leases in audit logs",
+        ("election", "elector_release", "own_record"),
+    ),
+    Property(
+        "lease_takeover_after_expiry",
+        "A Lease that was not released changes hands only when its duration has passed since the last renewal.",
+        "Leases that change hands",
+        ("election", "elector_try", "free_or_own_or_expired"),
+    ),
+    Property(
+        ONE_LEADER,
+        "A candidate for a Lease writes nothing while another process holds it, or after its release.",
+        "audit logs with updates of a Lease, two candidates for it, and other writes of one of them",
+        ("control_plane", "write", "fencing_token"),
+    ),
+    Property(
+        "no_evict_healthy",
+        "No node gets the taint that evicts its pods as unreachable while it renews its Lease.",
+        "nodes that get the taint while their Leases are observed",
+        ("nodes", "evict", "grace_period"),
+    ),
+    Property(
+        "acknowledged_write_is_kept",
+        "A write that a server has accepted is never lost: later reads and writes find its effect.",
+        "writes with later reads or recorded watches",
+        ("api", "list_consistent", "is_consistent"),
+        needs_order=False,
+    ),
+    Property(
+        "list_consistent",
+        "A list has the objects that existed at its resourceVersion, which is one that its options allow.",
+        "lists, and writes or watches to compare them with",
+        ("api", "list_consistent", "is_consistent"),
+        needs_order=False,
+    ),
+    Property(
+        "watch_reliable",
+        "A watch delivers every change of its resource, with its type and content, also across reconnects.",
+        "changes that another log has while a recorded watch is open",
+        ("api", "watch_event", "in_order"),
+        needs_order=False,
+    ),
+    Property(
+        "revisions_follow_time",
+        "No response has a resourceVersion that only a later write gets, or exceeds.",
+        "writes in the log of one client or of one API server",
+        ("api", "create", "next_version"),
+    ),
+    Property(
+        "metadata_never_goes_back",
+        "An object keeps its uid, creationTimestamp and deletionTimestamp, and its generation never falls.",
+        "two versions of an object",
+        ("api", "update", "keeps_uid"),
+    ),
+    Property(
+        "lease_transitions_counted",
+        "The leaseTransitions of a Lease count the changes of its holder.",
+        "two versions of a Lease with leaseTransitions",
+    ),
+    Property(
+        "rejection_is_justified",
+        "A write is rejected as a conflict only if the name is taken, or if its resourceVersion is not the latest.",
+        "responses with status 409 while a recorded watch has their objects",
+    ),
+    Property(
+        "rejected_write_has_no_effect",
+        "A write that a server has rejected, or a dry run, changes nothing.",
+        "rejected writes, a recorded watch of their objects, and the audit logs of all API servers",
+    ),
+    Property(
+        "watch_makes_progress",
+        "A watch does not stay open and silent for good while other watches of its server deliver later changes.",
+        "watches of two resources of one server that are recorded for more than 10 s, up to their end",
+    ),
+    Property(
+        "write_takes_effect",
+        "After an accepted create, update or patch, the object has the values that were sent, unless a webhook has changed them.",
+        "writes with the bodies of request and response",
+    ),
+    Property(
+        "generation_counts_changes",
+        "The generation of a workload or a custom object rises when its spec changes, by one at a time, and not with its status.",
+        "two versions of such an object",
+    ),
+)
+"""In the order in which violations are reported: a cause before what may follow from it."""
+
+
+class Finding(NamedTuple):
+    """A violation: one sentence, and the lines that prove it, each with what it says.
+
+    `is_certain` is called after all facts, when it is known how much clocks differ.
+    """
+
+    reason: str
+    evidence: tuple[tuple[int, str], ...]
+    is_certain: Callable[[], bool]
+
+
+def always() -> bool:
+    """The certainty of a violation that rests on no clock."""
+    return True
+
+
+class Findings:
+    """`checked` are the properties for which a comparison was made that could have failed.
+
+    `obstacles` say why a property does not hold although no violation is proven.
+    """
+
+    def __init__(self) -> None:
+        self.checked: set[str] = set()
+        self.obstacles: dict[str, str] = {}
+        self.found: dict[str, list[Finding]] = defaultdict(list)
+        self._suspected: deque[tuple[str, Finding, str]] = deque()
+
+    def violated(self, id_: str, reason: str, *evidence: tuple[int, str], is_certain: Callable[[], bool] = always) -> None:
+        """Note a violation. Later lines may still raise doubts about it."""
+        self.checked.add(id_)
+        found = self.found[id_]
+        if len(found) >= KEPT and not found[0].is_certain():
+            found[:] = [each for each in found if each.is_certain()]
+        if len(found) < KEPT and is_certain():
+            found.append(Finding(reason, evidence, is_certain))
+
+    def suspected(self, id_: str, reason: str, *evidence: tuple[int, str], is_proven: Callable[[], bool], lacks: str) -> None:
+        """Note a violation that later lines may prove. If none does, the property is not checked: the logs lack something."""
+        if is_proven():
+            self.violated(id_, reason, *evidence)
+            return
+        self._suspected.append((id_, Finding(reason, evidence, is_proven), lacks))
+        if len(self._suspected) > SUSPECTED:
+            self._decide()
+
+    def end(self) -> None:
+        """All facts were taken."""
+        while self._suspected:
+            self._decide()
+        for found in self.found.values():
+            found[:] = [each for each in found if each.is_certain()]
+
+    def _decide(self) -> None:
+        id_, (reason, evidence, is_proven), lacks = self._suspected.popleft()
+        if is_proven():
+            self.violated(id_, reason, *evidence)
+        else:
+            self.obstacles.setdefault(id_, f"no {lacks} to tell whether {reason}")

@@ -1,0 +1,148 @@
+"""What the readers of all kinds of logs share: their context, and the meaning of lists and errors."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import NamedTuple
+from urllib.parse import parse_qsl
+
+import msgspec
+from msgspec import Raw
+
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Listing, Malformed, Outcome, Request, Scope, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Document, Fields, decode_document, version_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import Ordered
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
+from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams
+
+STORED_SUBRESOURCES = frozenset(
+    {"", "status", "scale", "binding", "eviction", "finalize", "resize", "ephemeralcontainers", "approval"}
+)
+"""Requests to these read or write the object itself. Others, such as log and proxy, pass on the responses of other servers."""
+
+
+@dataclass(slots=True)
+class Audited:
+    """The resources of which audit logs have writes with and without bodies, and whether a simulation has written them."""
+
+    with_bodies: set[str] = field(default_factory=set)
+    without_bodies: set[str] = field(default_factory=set)
+    is_simulated: bool = False
+
+
+class Context(NamedTuple):
+    """What readers add to, beside the facts that they return."""
+
+    clocks: Clocks
+    streams: Streams
+    processes: Processes
+    renewals: Ordered[Outcome]
+    """The accepted updates of Leases by electors."""
+    audited: Audited
+
+
+class Sorted(NamedTuple):
+    """The facts of all logs: those with versions, the responses without one, and the renewals of the Context."""
+
+    versioned: Ordered[Sighting | Listing]
+    timed: Ordered[Outcome]
+    renewals: Ordered[Outcome]
+
+    def add(self, found: Sequence[Fact]) -> None:
+        """Add the facts that a reader has returned."""
+        self.versioned.add([fact for fact in found if type(fact) is Sighting or type(fact) is Listing])
+        self.timed.add([fact for fact in found if type(fact) is Outcome])
+
+
+def document_in(where: str, content: bytes, place: int) -> Document:
+    """Decode a field of a line."""
+    try:
+        return decode_document(content)
+    except msgspec.ValidationError as error:
+        problem, _, path = str(error).partition(" - at `$")
+        raise Malformed(place, f"{where}{path.removesuffix('`')}: {problem[0].lower()}{problem[1:]}") from None
+
+
+def form_of(document: Document) -> str:
+    """The form of an object, or of the items of a list."""
+    return facts.PARTIAL if document.kind.startswith("PartialObjectMetadata") else document.api_version
+
+
+def options_of(uri: str) -> dict[str, str]:
+    """The query of a request."""
+    return dict(parse_qsl(uri.partition("?")[2])) if "?" in uri else {}
+
+
+def is_dry_run(uri: str) -> bool:
+    """Whether a request asks that nothing is stored."""
+    return "dryRun=" in uri and "dryRun" in options_of(uri)
+
+
+class _Row(Fields, frozen=True):
+    object: Raw = Raw(b"null")
+
+
+_items = msgspec.json.Decoder(list[Raw] | None).decode
+_rows = msgspec.json.Decoder(list[_Row] | None).decode
+
+
+def items_in(raw: Raw, resource: str, place: int, form: str = "") -> list[Sighting]:
+    """The items of a list."""
+    return _sightings((_items(raw) if raw else None) or (), resource, place, form)
+
+
+def read_rows(table: Document, resource: str, place: int) -> tuple[list[Sighting], int]:
+    """The objects in a Table, and the number of its rows. With includeObject=None these have no objects."""
+    rows = (_rows(table.rows) if table.rows else None) or ()
+    return _sightings([row.object for row in rows if bytes(row.object) != b"null"], resource, place, ""), len(rows)
+
+
+def _sightings(items: Sequence[Raw], resource: str, place: int, form: str) -> list[Sighting]:
+    found = []
+    for index, item in enumerate(items):
+        content = bytes(item)
+        document = document_in(f"items[{index}]", content, place)
+        metadata = document.metadata
+        at = version_of(metadata.resource_version)
+        name = f"{metadata.namespace}/{metadata.name}"
+        if at:
+            found.append(
+                Sighting(at, place, facts.LIST, facts.PRESENT, resource, name, metadata.uid, content, form or form_of(document))
+            )
+    return found
+
+
+def listed(listing: Listing, items: Sequence[Sighting]) -> list[Listing | Sighting]:
+    """The facts of a list whose items are known."""
+    listing.items = [(item.name, item.at) for item in items]
+    for item in items:
+        item.until, item.request = listing.at, listing.request
+    return [listing, *items]
+
+
+def listing_of(request: Request, resource: str, namespace: str, options: dict[str, str]) -> Listing:
+    """A list, with the revisions that its options allow (Kubernetes, "API concepts: semantics for get and list")."""
+    scope = Scope(namespace, options.get("labelSelector", ""), options.get("fieldSelector", ""))
+    wanted = version_of(options.get("resourceVersion", ""))
+    match = options.get("resourceVersionMatch")
+    is_latest = "resourceVersion" not in options and "continue" not in options
+    is_exact = match == "Exact" or (match is None and options.get("limit", "0") != "0")
+    return Listing(request.at, request.place, resource, None, scope, request if is_latest else None, wanted, wanted * is_exact)
+
+
+def failure(verb: str, code: int, reason: str, message: str, name: str) -> str:
+    """What an error says about the object with this name, without its namespace."""
+    if not 400 <= code < 500 or code in (408, 499):  # the write may have been committed after the timeout
+        return facts.UNKNOWN
+    # Errors about the namespace, a quota or a resource that is not served have the same codes, and other messages.
+    is_about_it = not message or f'"{name}"' in message
+    if code == 404 and is_about_it and verb != "create":
+        return facts.NOT_FOUND
+    if code == 409 and is_about_it and verb == "create" and reason in ("AlreadyExists", ""):
+        return facts.EXISTS
+    if code == 409 and is_about_it and (not message or "the object has been modified" in message):
+        return facts.CONFLICT
+    return facts.REJECTED

@@ -1,0 +1,59 @@
+"""Who has held which Lease when, and who has written without it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
+
+MARKED = 200
+"""So many writes of a former leader are kept with their lines. The others are only counted."""
+
+
+class Line(NamedTuple):
+    """A line of a log, and its time."""
+
+    time: float
+    place: int
+
+
+@dataclass(slots=True)
+class Tenure:
+    """The holder of a Lease from its `first` renewal to its `last`; "" from a release on."""
+
+    lease: str
+    holder: str
+    first: Line
+    last: Line
+
+
+@dataclass(slots=True)
+class Unfenced:
+    """The writes that one process has made during the tenure of another one. `writes` has the first ones, in words.
+
+    `identity` is one with which the process has held the Lease itself, if that is known.
+    """
+
+    process: str
+    lease: str
+    holder: str
+    identity: str
+    count: int = 0
+    latest: float = 0.0
+    writes: dict[Line, str] = field(default_factory=dict)
+
+    def add(self, request: Request, what: str) -> None:
+        """Count a write. It may be in the logs twice."""
+        line = Line(request.ended, request.place)
+        self.latest = max(self.latest, line.time)
+        if all(each.time != line.time for each in self.writes):
+            self.count += 1
+            if len(self.writes) < MARKED:
+                self.writes[line] = what
+
+
+def writing(verb: str, what: str) -> str:
+    """A write as the predicate of a sentence. A generated name is only in the body of the response."""
+    object_ = what.replace(" ", " in ").removesuffix("/") if what.endswith("/") else what
+    return f"{verb}{'es' if verb == 'patch' else 's'} {object_}"

@@ -1,0 +1,160 @@
+"""What logs do not tell about the objects that rules read."""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from functools import cached_property
+from math import inf
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, uid
+from kubeproof.conformance.systems.kubernetes.objects.states import IN, OF, ON, Key, Store, Unrecorded, Version
+from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+
+_INDEXES = {"namespaces": IN, "nodes": ON}
+
+
+class RecordedStore(Store):
+    """The objects that logs contain.
+
+    All objects of a kind are known after a list, or if the logs begin with the cluster. Otherwise only those are whose namespace,
+    owner or node was created in the logs. `consulted` collects the kinds that are read.
+    """
+
+    def __init__(self, audited: Audited) -> None:
+        super().__init__()
+        self.consulted: set[str] = set()
+        self.listed: set[str] = set()
+        self.revision = 0
+        """The revision of the oldest state that a cache may have."""
+        self.audited = audited
+        self._created: set[tuple[str, str]] = set()
+        """The indexes and values of the live objects whose creation is in the logs."""
+        self._uncertain: defaultdict[str, dict[Key, float]] = defaultdict(dict)
+        """By kind, the objects of which a version is unknown, each with the number of the first state that is known again."""
+        self._unindexed: defaultdict[str, set[Key]] = defaultdict(set)
+        """Those of them of which no version is known, so that they may have any owner or node."""
+        self._new: defaultdict[str, set[Key]] = defaultdict(set)
+        """Those of these that were created in the logs. The others belong to nothing that was."""
+        self._resolved: deque[tuple[float, str, Key]] = deque()
+        self._lines: dict[tuple[str, str], tuple[int, str]] = {}
+        """The place and the kind of each version that a cache may have, by UID and resourceVersion."""
+
+    def note_line(self, kind: str, value: Object, place: int) -> None:
+        """A line has this version of an object."""
+        self._lines[_identify(value)] = place, kind
+
+    def find_line(self, value: Object) -> tuple[int, str] | None:
+        """Return the place and the kind of a version that a cache may have."""
+        return self._lines.get(_identify(value))
+
+    def note_creation(self, write: Write) -> None:
+        """The logs have everything that belongs to a new object."""
+        self._created.add((OF, uid(write.value)))
+        if write.kind in _INDEXES:
+            self._created.add((_INDEXES[write.kind], name(write.value)))
+
+    def is_created(self, index: str, value: str) -> bool:
+        """Whether the logs have the creation of a namespace, an owner or a node, or that of the cluster."""
+        return (index, value) in self._created or (IN, "kube-system") in self._created
+
+    def doubt(self, kind: str, key: Key, until: float = inf, *, is_new: bool = False) -> None:
+        """An object is unknown in the states before one with a number."""
+        if kind not in self.listed and kind not in self.audited.with_bodies and key not in self.latest[kind]:
+            return  # nothing is known of this kind
+        self._uncertain[kind][key] = until
+        if until < inf:
+            self._resolved.append((until, kind, key))
+            self._unindexed[kind].discard(key)
+            self._new[kind].discard(key)
+        elif key not in self.latest[kind]:
+            self._unindexed[kind].add(key)
+            if is_new:
+                self._new[kind].add(key)
+
+    def doubt_all(self) -> None:
+        """All that only audit logs have told is unknown."""
+        self._created.clear()
+        for kind in self.latest.keys() - self.listed:
+            for key in [key for key, version in self.latest[kind].items() if version.write.new]:
+                self.doubt(kind, key)
+
+    def is_unknown(self, kind: str, key: Key) -> bool:
+        """Whether the latest version of an object is unknown."""
+        return self._uncertain[kind].get(key) == inf
+
+    def require(self, kind: str, index: str = "", value: str = "") -> None:
+        self.consulted.add(kind)
+        if kind not in self.listed and not (kind in self.audited.with_bodies and self.is_created(index, value)):
+            raise Unrecorded(kind)
+        if uncertain := self._uncertain[kind]:
+            keys = self.index.get((kind, index, value), {})
+            unindexed = self._new if (index, value) in self._created else self._unindexed
+            if not index or unindexed[kind] or not uncertain.keys().isdisjoint(keys.keys()):
+                raise Unrecorded(kind)
+
+    def require_object(self, kind: str, key: Key) -> None:
+        self.consulted.add(kind)
+        if key in self._uncertain[kind]:
+            raise Unrecorded(kind)
+
+    def forget(self, version: Version) -> None:
+        Store.forget(self, version)
+        write = version.write
+        self.revision = write.revision or self.revision
+        if write.old is not None and (write.new is None or _identify(write.new) != _identify(write.old)):
+            self._lines.pop(_identify(write.old), None)
+        while self._resolved and self._resolved[0][0] <= version.number:
+            until, kind, key = self._resolved.popleft()
+            if self._uncertain[kind].get(key) == until:
+                del self._uncertain[kind][key]
+        if write.new is None:
+            self._created.discard((OF, uid(write.value)))
+            if write.kind in _INDEXES:
+                self._created.discard((_INDEXES[write.kind], name(write.value)))
+
+
+def _identify(value: Object) -> tuple[str, str]:
+    metadata = value["metadata"]
+    return metadata["uid"], metadata.get("resourceVersion", "")
+
+
+class Completeness:
+    """The revisions between which audit logs are taken to have every request, until an object changes without one.
+
+    The logs of several API servers begin and end at different times. A gap outside their common time tells nothing about that.
+    """
+
+    def __init__(self, clocks: Clocks, store: RecordedStore) -> None:
+        self._clocks = clocks
+        self._store = store
+        self._first: float = 0
+        self._last: float = inf
+        self._last_common = 0
+
+    @cached_property
+    def _common_time(self) -> tuple[float, float]:
+        return self._clocks.find_common_time()
+
+    def pass_version(self, revision: int, now: float) -> None:
+        """The next version is added."""
+        begin, end = self._common_time
+        if now < end:
+            self._last_common = revision
+        if self._first == inf and now > begin:
+            self._first = revision
+            self._store.doubt_all()
+
+    def note_gap(self, now: float) -> None:
+        """An object has changed without a request."""
+        begin, end = self._common_time
+        if now <= begin:
+            self._first = inf
+        else:
+            self._last = min(self._last, self._last_common if now >= end else 0)
+
+    @property
+    def span(self) -> tuple[float, float]:
+        """The revisions between which the audit logs have every request."""
+        return self._first, self._last

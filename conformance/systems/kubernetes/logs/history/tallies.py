@@ -1,0 +1,203 @@
+"""Counts what each rule about controllers finds in the writes of logs. It needs nothing of their history but notices."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from functools import cache
+from math import inf
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.coverage import Coverage
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import described, resource_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import SUSPECTED
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited
+from kubeproof.conformance.systems.kubernetes.logs.history.gaps import RecordedStore
+from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED
+from kubeproof.conformance.systems.kubernetes.logs.history.notices import Changed, Listed, Notice, Renewed, Responded, Vanished
+from kubeproof.conformance.systems.kubernetes.logs.history.writes import Writes
+from kubeproof.conformance.systems.kubernetes.objects.fields import Object, name, namespace, owners
+from kubeproof.conformance.systems.kubernetes.objects.history import Flags, History
+from kubeproof.conformance.systems.kubernetes.objects.states import Unrecorded
+from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKLOADS, Write
+from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, describe, is_violated
+from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
+
+LAG_S, LONGEST_LAG_S = 5.0, 60.0
+"""The assumed lag of caches: usually, and after a disturbance. A reflector backs off for up to 60 s (client-go, reflector.go)."""
+RENEWAL_S = 4.0
+"""A leader renews its Lease every 2 s. One that has not for so long is paused or cut off, and so are its informers."""
+SKEW_S = 0.1
+"""Clocks that differ by more do not tell the order of writes without versions."""
+SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
+"""The scheduler of a simulated cluster may have these profiles."""
+
+
+def _find_possible_actors(rule: Rule, write: Write) -> list[str]:
+    """The controller of a workload creates only objects that such a workload owns."""
+    if not write.creates:
+        return [*rule.actors]
+    kinds = {resource_of(owner.get("kind", ""), "") for owner in owners(write.new)}
+    return [actor for actor in rule.actors if actor not in WORKLOADS or WORKLOADS[actor] in kinds]
+
+
+@cache
+def _lack_of(kind: str) -> str:
+    return f"the logs lack {kind} that were created earlier, or bodies of writes: add `kubeproof record kubernetes --all-fields`"
+
+
+class Settings(NamedTuple):
+    """The rules to check, and what logs do not tell: the lag of caches, and the further profiles of kube-scheduler."""
+
+    rules: Sequence[Rule]
+    lag_s: float | None = None
+    profiles: Sequence[str] = ()
+
+
+class Suspect(NamedTuple):
+    """A write that breaks a rule, unless the logs lack other writes. The rule has read the revisions `first` to `last`."""
+
+    sentence: str
+    place: int
+    actor: str
+    time: float
+    first: int
+    last: int
+    lag_s: float
+    about: list[tuple[int, str]]
+    """The line of the object whose specification the write breaks."""
+
+
+@dataclass(slots=True)
+class Tally:
+    """The writes of a rule: the revisions of the `first` and `last` that it has checked, and why it has `skipped` others."""
+
+    kinds: set[str] = field(default_factory=set)
+    first: int = 0
+    last: int = 0
+    skipped: Counter[str] = field(default_factory=Counter)
+    suspects: list[Suspect] = field(default_factory=list)
+
+
+class Summary(NamedTuple):
+    """The tallies by the ids of their rules, and the revisions between which the audit logs are `complete`."""
+
+    tallies: dict[str, Tally]
+    complete: tuple[float, float]
+
+
+class Tallies:
+    """Checks the writes that notices tell of. Of the other arguments, it reads only what is settled once the logs are read."""
+
+    def __init__(self, settings: Settings, audited: Audited, clocks: Clocks, coverage: Coverage) -> None:
+        self._settings = settings
+        self._audited = audited
+        self._clocks = clocks
+        self._coverage = coverage
+        self._checker = Checker(settings.rules)
+        self._store = RecordedStore(audited)
+        flags = Flags(scheduler_names=("default-scheduler", *settings.profiles))
+        self._cluster = History(flags=flags, skew_s=CLOCKS_DIFFER_S, store=self._store)
+        self._writes = Writes(clocks, self._cluster, self._check, self._skip)
+        self._tallies = {rule.id: Tally() for rule in settings.rules}
+        self._renewed: dict[str, float] = {}
+        self._disturbed_until = self._horizon = self._passed = 0.0
+        self._revision = 0
+
+    @property
+    def lag_s(self) -> float:
+        """The assumed lag of caches. The faults of a simulation delay watches."""
+        usual_s = LONGEST_LAG_S if self._audited.is_simulated else LAG_S
+        return usual_s if self._settings.lag_s is None else self._settings.lag_s
+
+    def take(self, notice: Notice) -> None:
+        """Take the next notice."""
+        match notice:
+            case Changed():
+                self._writes.take_version(notice)
+            case Responded():
+                self._writes.take_outcome(notice.outcome, notice.time)
+            case Vanished():
+                self._writes.take_absence(notice)
+            case Listed():
+                self._store.listed.add(notice.resource)
+            case Renewed():
+                self._renewed[notice.lease] = notice.time
+
+    def finish(self) -> Summary:
+        """Return what the rules have found."""
+        return Summary(self._tallies, self._writes.completeness.span)
+
+    def _check(self, write: Write, place: int) -> None:
+        self._revision = write.revision or self._revision
+        if not 0 < write.time < self._passed + SKEW_S:
+            self._pass_time(write.time)
+        for rule in self._checker.about(write.kind, write.actor or None, write.change):
+            # A write without an actor is right if it would be, whichever of the rule's actors had made it.
+            for actor in (write.actor,) if write.actor or not rule.actors else _find_possible_actors(rule, write):
+                self._check_rule(rule, write if actor == write.actor else write._replace(actor=actor), place, write.actor)
+
+    def _check_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
+        tally = self._tallies[rule.id]
+        self._store.consulted = tally.kinds
+        try:
+            finding = rule.holds(write, self._cluster)
+            is_slow = is_violated(finding) and self._cluster.is_of_slow_pass(write)
+        except Unrecorded as missing:
+            tally.skipped[_lack_of(str(missing))] += 1
+            return
+        except UNREADABLE:
+            tally.skipped["objects lack fields that an API server would have filled in, or have invalid ones"] += 1
+            return
+        if finding is None:
+            return
+        tally.kinds.add(write.kind)
+        tally.first, tally.last = tally.first or self._revision, self._revision
+        if finding:
+            return
+        if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):
+            tally.skipped["no audit log tells who has written, and when"] += 1
+        elif write.time < self._writes.deleting_until and not self._are_watched(tally.kinds):
+            tally.skipped["a deletion was in flight, and only a recorded watch tells when it took effect"] += 1
+        elif is_slow:
+            tally.skipped["a workload's observedGeneration was behind for longer than the lag; raise --cache-lag"] += 1
+        elif len(tally.suspects) < SUSPECTED:
+            first = self._store.revision or tally.first
+            sentence = describe(finding, write)
+            about = self._find_line(finding.about)
+            tally.suspects.append(Suspect(sentence, place, write.actor, write.time, first, self._revision, self._age_s(), about))
+
+    def _are_watched(self, kinds: Iterable[str]) -> bool:
+        return all(self._coverage.covers(kind, "", self._revision - 1, self._revision) for kind in kinds)
+
+    def _find_line(self, value: Object | None) -> list[tuple[int, str]]:
+        if not value or (line := self._store.find_line(value)) is None:
+            return []
+        place, kind = line
+        what = described(kind, f"{namespace(value)}/{name(value)}")
+        return [(place, f"{what} at resourceVersion {value['metadata'].get('resourceVersion')}")]
+
+    def _skip(self, kind: str, actor: str, changes: Sequence[str]) -> None:
+        for id_ in {rule.id for change in changes for rule in self._checker.about(kind, actor or None, change)}:
+            self._tallies[id_].skipped[_lack_of(kind)] += 1
+
+    def _age_s(self) -> float:
+        return max(self.lag_s, self._cluster.now - self._horizon) if self._cluster.now < self._disturbed_until else self.lag_s
+
+    def _pass_time(self, now: float) -> None:
+        """Forget what all caches have. They may fall far behind while a leader is paused, or after an API server restarts."""
+        self._passed = now
+        if self._audited.is_simulated:
+            self._cluster.flags = SIMULATED
+        if any(now - time > RENEWAL_S for time in self._renewed.values()):
+            self._disturbed_until = max(self._disturbed_until, now + self.lag_s)
+        if any(0 <= now - time < LONGEST_LAG_S for clock in self._clocks.all for time in clock.restarts if time):
+            self._disturbed_until = max(self._disturbed_until, now + self.lag_s)
+        lag_s = max(self.lag_s, LONGEST_LAG_S) if now < self._disturbed_until else self.lag_s
+        self._horizon = max(self._horizon, now - lag_s)
+        if now:
+            self._cluster.forget_until(self._horizon)
+        else:  # watches have no times of writes
+            self._cluster.forget_until(-inf, REMEMBERED)

@@ -1,0 +1,1 @@
+"""Each reader turns the lines of one kind of log into facts."""

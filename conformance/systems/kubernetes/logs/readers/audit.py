@@ -1,0 +1,421 @@
+"""Reads audit logs: audit.k8s.io/v1 Events, one in a line (https://kubernetes.io/docs/tasks/debug/debug-cluster/audit/)."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from datetime import datetime
+from zlib import crc32
+
+import msgspec
+from msgspec import Raw, field
+
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import (
+    NO_BODY,
+    NOTHING_SENT,
+    Body,
+    body_of,
+    deleted_uid,
+    has_finalizers_in_spec,
+)
+from kubeproof.conformance.systems.kubernetes.logs.facts.effects import find_loss, is_mutated
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Outcome, Page, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
+    EVENTS,
+    NODE_LEASES,
+    Document,
+    Fields,
+    decode_lease,
+    resource_named,
+    version_of,
+)
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
+    STORED_SUBRESOURCES,
+    Context,
+    document_in,
+    failure,
+    form_of,
+    is_dry_run,
+    items_in,
+    listed,
+    listing_of,
+    options_of,
+    read_rows,
+)
+from kubeproof.conformance.systems.kubernetes.logs.readers.heartbeats import read_heartbeat
+from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Servers
+
+IRRELEVANT = re.compile(
+    rb'\{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","auditID":"[^"]*","stage":"[^"]*","requestURI":"'
+    rb'(?:[^"]*","verb":"(?:watch|list)"|/(?:api/v1|apis/events.k8s.io/v1)/namespaces/[^/"]*/events[/?"])'
+)
+"""How Kubernetes begins the many events that say nothing about any version. Not to decode them saves time."""
+VERBS = frozenset({"get", "list", "create", "update", "patch", "delete", "deletecollection"})
+NOT_STORED = frozenset({"authentication.k8s.io", "authorization.k8s.io"})
+GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
+"""A deletion only marks these, even without a finalizer."""
+COMPARED_SUBRESOURCES = frozenset({"", "status", "scale"})
+"""Others write only some fields of what they are sent."""
+READS = 200
+"""The responses to the last gets of so many objects are kept."""
+DEFAULT_POLICIES = {"jobs": "Orphan", "replicationcontrollers": "Orphan"}
+
+
+class _Reference(Fields, frozen=True):
+    resource: str = ""
+    namespace: str = ""
+    name: str = ""
+    uid: str = ""
+    api_group: str = ""
+    resource_version: str = ""
+    subresource: str = ""
+
+
+class _Status(Fields, frozen=True):
+    message: str = ""
+    reason: str = ""
+    code: int = 0
+
+
+class _Annotations(Fields, frozen=True):
+    token: str = field(default="", name="authentication.kubernetes.io/issued-credential-id")
+
+
+class _ScaleSpec(Fields, frozen=True):
+    replicas: int = 0
+
+
+class _Scale(Fields, frozen=True):
+    spec: _ScaleSpec = _ScaleSpec()
+
+
+class AuditEvent(Fields, frozen=True):
+    """The fields that are read, in the order in which Kubernetes writes them, which is the fastest to decode."""
+
+    stage: str
+    verb: str
+    uri: str = field(default="", name="requestURI")
+    user: Raw = NO_BODY
+    addresses: Raw = field(default=NO_BODY, name="sourceIPs")
+    user_agent: str = ""
+    object_ref: _Reference | None = None
+    response_status: _Status | None = None
+    request_object: Raw = NO_BODY
+    response_object: Raw = NO_BODY
+    request_received_timestamp: datetime | None = None
+    stage_timestamp: datetime | None = None
+    annotations: Raw = NO_BODY
+
+
+_scale = msgspec.json.Decoder(_Scale).decode
+_NO_DOCUMENT = Document()
+_annotations = msgspec.json.Decoder(_Annotations | None).decode
+
+
+class AuditReader:
+    """Reads the log of one API server, or those of several, one after the other or mixed."""
+
+    type = AuditEvent
+    decode = msgspec.json.Decoder(AuditEvent).decode
+    is_skipped = IRRELEVANT.match
+
+    def __init__(self, context: Context, servers: Servers | None = None) -> None:
+        self._processes = context.processes
+        self._renewals = context.renewals
+        self._audited = context.audited
+        self.servers = servers or Servers(context.clocks, context.processes)
+        self._reads: dict[str, tuple[bytes, Document]] = {}
+
+    def facts(self, place: int, event: AuditEvent) -> Sequence[Fact]:
+        """The facts in a line."""
+        reference = event.object_ref
+        status = event.response_status
+        verb = event.verb
+        if reference is None or status is None or verb not in VERBS or reference.resource == EVENTS:
+            return ()
+        if event.stage != "ResponseComplete" or reference.api_group in NOT_STORED:
+            return ()
+        if event.request_received_timestamp is None or event.stage_timestamp is None:
+            raise facts.Malformed(place, "expected requestReceivedTimestamp and stageTimestamp")
+        ended = event.stage_timestamp.timestamp()
+        servers = self.servers
+        servers.pass_time(ended)
+        sender = bytes(event.user), bytes(event.addresses), event.user_agent
+        actor, name = servers.actors.get(sender) or servers.add_actor(sender)
+        if reference.subresource not in STORED_SUBRESOURCES:
+            if reference.subresource == "token" and event.annotations and (noted := _annotations(event.annotations)):
+                self._processes.note_token(noted.token, actor)
+            return ()
+        began = event.request_received_timestamp.timestamp()
+        if began > ended:  # the clock was set back
+            began, ended = ended, began
+        request = Request(0, place, began, ended, servers.number, verb, actor, 0, "", False, name, reference.subresource)
+        resource = resource_named(reference.resource, reference.api_group)
+        is_election = resource == "leases" and reference.namespace != NODE_LEASES
+        if is_election and verb == "get":
+            self._note_lease(event, reference, request)
+        if not 200 <= status.code < 300:
+            return _failed(event, reference, status, request, resource)
+        may_be_heartbeat = resource == "leases" and not is_election and verb == "update" and status.code == 200
+        if may_be_heartbeat and (heartbeat := _heartbeat(event, reference, request)):
+            self._audited.with_bodies.add(resource)
+            return (heartbeat,)
+        content, response = self._decode_read(event, place) if verb == "get" else _decode_response(event, place)
+        request.at = version_of(response.metadata.resource_version)
+        if reference.subresource == "scale" and content:
+            request.replicas = _scale(content).spec.replicas
+        if verb == "get":
+            return _get(event, reference, request, resource, response, content)
+        if verb == "list":
+            return _list(event, reference, request, resource, response)
+        is_plain = verb == "create" and not reference.subresource and resource != "bindings"
+        body = body_of(event.request_object, "update" if is_plain else verb)
+        if body.dry_run or ("dryRun=" in event.uri and is_dry_run(event.uri)):
+            return (_dry_run(event, reference, request, resource, response, body),)
+        if verb == "deletecollection":
+            return _collection(event, request, resource, response, body)
+        found = _write(reference, request, resource, response, content, body, status.code)
+        if body.sent is not None and reference.subresource in COMPARED_SUBRESOURCES:
+            _compare(event, found[0], body, response)
+        if content and content != b"null":
+            self._audited.with_bodies.add(resource)
+        else:
+            self._audited.without_bodies.add(resource)
+        if is_election and verb != "delete":
+            self._note_renewal(event, reference, request, content, response.metadata.name or reference.name)
+        return found
+
+    def _decode_read(self, event: AuditEvent, place: int) -> tuple[bytes, Document]:
+        """Kubelets and standbys get the same version again and again."""
+        known = self._reads.get(event.uri)
+        if known is None or Raw(known[0]) != event.response_object:
+            if len(self._reads) > READS:
+                self._reads.clear()
+            known = self._reads[event.uri] = _decode_response(event, place)
+        return known
+
+    def _note_renewal(self, event: AuditEvent, reference: _Reference, request: Request, content: bytes, name: str) -> None:
+        if request.at:
+            spec = decode_lease(content).spec
+            is_counted = spec.lease_transitions is not None and request.verb != "patch"
+            if spec.holder_identity and (is_counted or _is_elector(event)):
+                self._note_lease(event, reference, request, spec.holder_identity, name)
+        if _is_elector(event) and name:
+            lease = f"{reference.namespace}/{name}"
+            self._renewals.add((Outcome(request.ended, request, facts.ACCEPTED, "leases", lease),))
+            if not request.at:
+                self._processes.without_bodies.add(lease)
+                self._note_lease(event, reference, request, self._processes.identity(request.actor))
+
+    def _note_lease(self, event: AuditEvent, reference: _Reference, request: Request, holder: str = "", name: str = "") -> None:
+        lease = f"{reference.namespace}/{name or reference.name}"
+        self._processes.note_lease(lease, request.actor, request.ended, is_elector=_is_elector(event), holder=holder)
+
+
+def _decode_response(event: AuditEvent, place: int) -> tuple[bytes, Document]:
+    content = bytes(event.response_object)
+    return content, document_in("responseObject", content, place) if content and content != b"null" else _NO_DOCUMENT
+
+
+def _heartbeat(event: AuditEvent, reference: _Reference, request: Request) -> Sighting | None:
+    if reference.subresource or "dryRun=" in event.uri:
+        return None
+    return read_heartbeat(request, reference.name, reference.resource_version, event.request_object, event.response_object)
+
+
+def _is_elector(event: AuditEvent) -> bool:
+    """client-go's and controller-runtime's electors say so in their user agent."""
+    return "leader-election" in event.user_agent
+
+
+def _named(reference: _Reference, resource: str) -> str:
+    """The namespace of a Namespace is its own name in audit events."""
+    return f"{'' if resource == 'namespaces' else reference.namespace}/{reference.name}"
+
+
+def _failed(event: AuditEvent, reference: _Reference, status: _Status, request: Request, resource: str) -> Sequence[Fact]:
+    verb = request.verb
+    subresource = reference.subresource
+    result = failure(
+        "post" if subresource and verb == "create" else verb, status.code, status.reason, status.message, reference.name
+    )
+    if not reference.name or verb in ("list", "deletecollection"):
+        return ()
+    if (
+        result == facts.NOT_FOUND
+        and reference.api_group
+        and not status.reason
+        and b"NotFound" not in bytes(event.response_object)
+    ):
+        return ()  # an API version that is not served gets a 404 without a Status
+    if verb == "get":
+        is_observation = result == facts.NOT_FOUND and "resourceVersion" not in options_of(event.uri)
+        return (Outcome(request.ended, request, result, resource, _named(reference, resource)),) if is_observation else ()
+    try:
+        body = body_of(event.request_object, verb)
+    except msgspec.ValidationError:  # which may be why it was rejected
+        return ()
+    if body.dry_run or is_dry_run(event.uri):
+        return ()
+    _note_preconditions(request, reference, body)
+    name = _named(reference, resource)
+    sent = bytes(event.request_object)
+    return (Outcome(request.ended, request, result, resource, name, "", body.target, subresource, sent),)
+
+
+def _note_preconditions(request: Request, reference: _Reference, body: Body) -> None:
+    request.expected, request.expected_uid = version_of(body.version), body.uid
+    if request.verb == "update" and reference.resource_version != body.version:
+        # The reference repeats the metadata that was sent, at every level of the policy.
+        request.expected = min(filter(None, (request.expected, version_of(reference.resource_version))), default=0)
+
+
+def _sighting(source: str, change: int, request: Request, resource: str, response: Document, content: bytes) -> Sighting:
+    metadata = response.metadata
+    kind = response.kind
+    name = f"{metadata.namespace}/{metadata.name}"
+    form = facts.PARTIAL if kind == "PartialObjectMetadata" else response.api_version
+    sighting = Sighting(request.at, request.place, source, change, resource, name, metadata.uid, content, form, request)
+    if metadata.generation:
+        sighting.spec = crc32(response.spec)
+    if kind == "Scale":
+        sighting.content = b""
+        sighting.loss = ()
+    return sighting
+
+
+def _with_requested(sighting: Sighting, reference: _Reference) -> Sequence[Sighting]:
+    """A response with another object than the requested one gives one version to both."""
+    if sighting.name == f"{reference.namespace}/{reference.name}" or not reference.name:
+        return (sighting,)
+    if (name := _named(reference, sighting.resource)) == sighting.name:
+        return (sighting,)
+    return sighting, Sighting(sighting.at, sighting.place, facts.GET, facts.PRESENT, sighting.resource, name)
+
+
+def _get(
+    event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document, content: bytes
+) -> Sequence[Fact]:
+    if not request.at:
+        if not reference.name or "resourceVersion" in options_of(event.uri):
+            return ()
+        return (Outcome(request.ended, request, facts.FOUND, resource, _named(reference, resource)),)
+    sighting = _sighting(facts.GET, facts.PRESENT, request, resource, response, content)
+    if response.kind == "Table":
+        sighting.name = _named(reference, resource)
+        sighting.content = b""
+        for row in read_rows(response, resource, request.place)[0][:1]:
+            sighting = msgspec.structs.replace(row, source=facts.GET, request=request)
+    if "resourceVersion=" in event.uri and (wanted := options_of(event.uri).get("resourceVersion")):
+        sighting.request, sighting.until = None, version_of(wanted)
+    return _with_requested(sighting, reference)
+
+
+def _list(event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document) -> Sequence[Fact]:
+    if not request.at:
+        return ()
+    options = options_of(event.uri)
+    listing = listing_of(request, resource, "" if resource == "namespaces" else reference.namespace, options)
+    metadata = response.metadata
+    if "continue" in options or metadata.continue_ or metadata.remaining_item_count:
+        limit = version_of(options.get("limit", ""))
+        token = options.get("continue", "")
+        listing.page = Page(request.began, limit, token, metadata.continue_, metadata.remaining_item_count)
+    if response.items:
+        return listed(listing, items_in(response.items, resource, request.place, form_of(response)))
+    if response.rows:
+        items, count = read_rows(response, resource, request.place)
+        if len(items) == count:
+            return listed(listing, items)
+        listing.count = None if listing.page else count
+    return (listing,)
+
+
+def _collection(event: AuditEvent, request: Request, resource: str, response: Document, body: Body) -> Sequence[Fact]:
+    """The response has the objects as they were before their deletion."""
+    items = items_in(response.items, resource, request.place, form_of(response))
+    policy = body.propagation or options_of(event.uri).get("propagationPolicy") or DEFAULT_POLICIES.get(resource, "Background")
+    found: list[Fact] = [*items]
+    request.at = 0
+    for item in items:
+        has_finalizers = policy != "Background" or document_in("items", item.content, item.place).metadata.finalizers
+        result = facts.DELETING if has_finalizers or resource in GRACEFUL else facts.REMOVED
+        found.append(Outcome(request.ended, request, result, resource, item.name, item.uid))
+    return found
+
+
+def _dry_run(
+    event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document, body: Body
+) -> Outcome:
+    """A dry run must change as little as a rejected write. That of a creation returns a uid which no object ever has."""
+    request.at, metadata = 0, response.metadata
+    is_creation = request.verb == "create" and not reference.subresource and bool(metadata.name)
+    name, uid = (f"{metadata.namespace}/{metadata.name}", metadata.uid) if is_creation else (_named(reference, resource), "")
+    sent = bytes(event.request_object)
+    return Outcome(request.ended, request, facts.REJECTED, resource, name, uid, body.target, reference.subresource, sent)
+
+
+def _write(
+    reference: _Reference, request: Request, resource: str, response: Document, content: bytes, body: Body, code: int
+) -> Sequence[Fact]:
+    verb = request.verb
+    metadata = response.metadata
+    if verb == "create" and (reference.subresource or resource == "bindings"):
+        result = facts.BOUND if body.target else facts.DELETING if body.is_eviction else facts.ACCEPTED
+        name = f"{reference.namespace}/{reference.name}"
+        uid = body.uid or reference.uid
+        request.at, request.expected = 0, version_of(body.version)
+        return (Outcome(request.ended, request, result, "pods", name, uid, body.target, reference.subresource or "binding"),)
+    if verb == "create" or (code == 201 and request.at):
+        change = facts.ADDED
+        request.is_new = True
+    else:
+        if body is not NOTHING_SENT or reference.resource_version:
+            _note_preconditions(request, reference, body)
+        if verb == "delete":
+            change = _change_by_deletion(response)
+        elif metadata.deletion_timestamp and metadata.is_final and not has_finalizers_in_spec(resource, content):
+            # The last finalizer is removed. The response has the old version with new content, which was never stored.
+            request.at = 0
+            return (Outcome(request.ended, request, facts.REMOVED, resource, _named(reference, resource), metadata.uid),)
+        else:
+            request.is_new = 0 != request.expected != request.at
+            change = facts.MODIFIED if request.is_new else facts.PRESENT
+    if not request.at:
+        is_removed = verb == "delete" and bool(content) and change == facts.DELETED
+        uid = metadata.uid or (deleted_uid(response.details) if is_removed else "")
+        result = facts.REMOVED if is_removed else facts.ACCEPTED
+        if verb == "delete" and not is_removed and body is not NOTHING_SENT:  # only the body tells that it is no dry run
+            result = facts.DELETING
+        return (Outcome(request.ended, request, result, resource, _named(reference, resource), uid),)
+    sighting = _sighting(facts.WRITE, change, request, resource, response, content)
+    return (sighting,) if verb == "create" else _with_requested(sighting, reference)
+
+
+def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> None:
+    """Note what a response lacks of the body of its write. Without a response, keep the body for the history to tell."""
+    if type(fact) is Sighting and fact.request and response.kind != "Table":
+        fact.loss = ()
+        if event.verb != "patch" or fact.request.subresource != "status":  # kubelets' patches are many and large
+            # A PartialObjectMetadata lacks even the fields that its resource always stores.
+            resource = "" if fact.form == facts.PARTIAL else fact.resource
+            loss = find_loss(body, response, resource, fact.request, event.annotations)
+            if loss is None:
+                return
+            if loss.first is not None or not isinstance(loss.second, list):  # admission may add to an emptied list
+                fact.loss = loss.texts
+                return
+        fact.sent = b"" if is_mutated(bytes(event.annotations)) else bytes(event.request_object)
+    elif type(fact) is Outcome and not event.response_object and not is_mutated(bytes(event.annotations)):
+        fact.sent = bytes(event.request_object)
+
+
+def _change_by_deletion(response: Document) -> int:
+    metadata = response.metadata
+    if metadata.deletion_timestamp is None:
+        return facts.DELETED
+    if not metadata.is_final:
+        return facts.MODIFIED
+    # Namespaces have no grace period, and further finalizers in their spec.
+    return facts.DELETED if metadata.deletion_grace_period_seconds == 0 else facts.LEFT

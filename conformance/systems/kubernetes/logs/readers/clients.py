@@ -1,0 +1,126 @@
+"""Reads logs of clients: requests to the API with the times of call and return."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import datetime
+from typing import Any, NamedTuple
+
+import msgspec
+
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import Preconditions
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Outcome, Request, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, Fields, resource_named, version_of
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import (
+    STORED_SUBRESOURCES,
+    Context,
+    failure,
+    is_dry_run,
+    listing_of,
+    options_of,
+)
+
+VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
+
+
+class ClientLine(Fields, frozen=True):
+    """A request, and its response if there was one (docs/checking-kubernetes.md)."""
+
+    t0: datetime
+    t1: datetime
+    method: str
+    path: str
+    name: str | None = None
+    code: int | None = None
+    uid: str | None = None
+    resource_version: str | None = None
+    expected: str | None = msgspec.field(default=None, name="expect_resourceVersion")
+    preconditions: Preconditions | None = None
+    items: Any = None
+    reason: str | None = None
+    message: str | None = None
+
+
+class Target(NamedTuple):
+    """What a path names. `name` is empty for a collection."""
+
+    resource: str
+    namespace: str
+    name: str
+    subresource: str
+
+
+class ClientReader:
+    """Reads the log of clients on one machine."""
+
+    type = ClientLine
+    decode = msgspec.json.Decoder(ClientLine).decode
+
+    def __init__(self, context: Context) -> None:
+        self._clock = context.clocks.add(is_one=True)
+
+    def facts(self, place: int, line: ClientLine) -> Sequence[Fact]:
+        """The facts in a line."""
+        verb = VERBS.get(line.method)
+        options = options_of(line.path)
+        target = target_of(line.path.partition("?")[0])
+        resource = target.resource
+        short = target.name or (line.name if verb == "create" else "")
+        if verb is None or resource in ("", EVENTS) or target.subresource not in STORED_SUBRESOURCES:
+            return ()
+        if "watch" in options or is_dry_run(line.path):
+            return ()
+        wanted = line.preconditions or Preconditions()
+        at = version_of(line.resource_version or "")
+        expected = version_of(line.expected or wanted.resource_version or "")
+        began, ended = sorted((line.t0.timestamp(), line.t1.timestamp()))  # the clock may have been set back
+        request = Request(at, place, began, ended, self._clock, verb, facts.NO_ACTOR, expected, wanted.uid or "")
+        is_success = 200 <= (line.code or 0) < 300
+        name = f"{target.namespace}/{short}"
+        if not short:
+            if not (is_success and at and verb == "get"):
+                return ()
+            listing = listing_of(request, resource, target.namespace, options)
+            listing.count = line.items if type(line.items) is int and not options.keys() & {"limit", "continue"} else None
+            return (listing,)
+        if is_success and at:
+            return (_sighting(request, line, resource, name, options),)
+        request.at = 0
+        result = {"get": facts.FOUND, "delete": facts.DELETING}.get(verb, facts.ACCEPTED)
+        if not is_success:
+            posted = "post" if target.subresource and verb == "create" else verb
+            result = failure(posted, line.code or 0, line.reason or "", line.message or "", short)
+        if verb == "get" and (result not in (facts.FOUND, facts.NOT_FOUND) or "resourceVersion" in options):
+            return ()
+        return (Outcome(request.ended, request, result, resource, name, line.uid or "", subresource=target.subresource),)
+
+
+def _sighting(request: Request, line: ClientLine, resource: str, name: str, options: dict[str, str]) -> Sighting:
+    sighting = Sighting(request.at, request.place, facts.WRITE, facts.PRESENT, resource, name, line.uid or "", request=request)
+    if request.verb == "get":
+        sighting.source = facts.GET
+        if "resourceVersion" in options:
+            sighting.request, sighting.until = None, version_of(options["resourceVersion"])
+    elif request.verb == "delete":
+        sighting.change = facts.LEFT
+    elif request.verb == "create" or line.code == 201:
+        sighting.change = facts.ADDED
+        request.is_new = True
+        request.expected = 0
+    elif 0 != request.expected != request.at:
+        sighting.change = facts.MODIFIED
+        request.is_new = True
+    return sighting
+
+
+def target_of(path: str) -> Target:
+    """Read /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE."""
+    parts = path.strip("/").split("/")
+    group, parts = ("", parts[2:]) if parts[0] == "api" else ("".join(parts[1:2]), parts[3:])
+    namespace = ""
+    if len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in ("status", "finalize"):
+        namespace = parts[1]
+        parts = parts[2:]
+    resource, name, subresource = [*parts, "", "", ""][:3]
+    return Target(resource and resource_named(resource, group), namespace, name, subresource)

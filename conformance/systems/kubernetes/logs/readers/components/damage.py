@@ -1,0 +1,43 @@
+"""Checks what processes report about their own data: different hashes, lost entries, and damaged files."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import DURABLE, SAME_HASH, Outcomes
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
+
+_REPORTS = (Kind.CORRUPT, Kind.LOG_LOST, Kind.DAMAGED)
+
+
+def check_reports(logs: Sequence[Log], names: Mapping[Entry, str], outcomes: Outcomes) -> None:
+    """The first report of each kind counts for a process, which repeats it at each restart."""
+    reported: set[tuple[str, Kind]] = set()
+    for log in logs:
+        temporary = find_temporary(log)
+        is_of_raft = "etcd" in log.name or any(entry.member for entry in log.entries)
+        for entry in log.entries:
+            name = names[entry]
+            if entry.kind not in _REPORTS or (name, entry.kind) in reported:
+                continue
+            if entry in temporary:
+                # RKE2 copies the files while its etcd still writes them (rancher/rke2#9427).
+                why = f"{name} {entry.hint} in a temporary copy of etcd's data, which may have been taken during a write"
+                outcomes.doubts.setdefault(DURABLE, why)
+            elif entry.kind is Kind.DAMAGED and not is_of_raft:
+                outcomes.doubts.setdefault(DURABLE, f"{name} {entry.hint} ({entry.other}), but its log names no member")
+            else:
+                reported.add((name, entry.kind))
+                _report(name, entry, outcomes)
+
+
+def _report(name: str, entry: Entry, outcomes: Outcomes) -> None:
+    if entry.kind is Kind.CORRUPT:
+        outcomes.violated(SAME_HASH, f"{name} reports corruption: etcd's members have different data", (entry, entry.other))
+    elif entry.kind is Kind.LOG_LOST:
+        reason = f"{name} has lost entries that it had acknowledged"
+        outcomes.violated(DURABLE, reason, (entry, "it panics at a commit index beyond the end of its log"))
+    else:
+        outcomes.violated(DURABLE, f"{name} {entry.hint}: {entry.other}", (entry, f"{name} cannot read what it has stored"))

@@ -1,0 +1,68 @@
+"""Gives all entries a year and one zone, UTC, and puts each log in the order in which it was written."""
+
+from __future__ import annotations
+
+from bisect import bisect
+from collections.abc import Sequence
+from itertools import chain, pairwise
+
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible, move_to_nearest_year
+
+
+def complete_dates(logs: Sequence[Log], near: float | None) -> None:
+    """Times without a year get that which puts them closest to the other lines, or to `near`."""
+    entries = [entry for log in logs for entry in log.entries]
+    times = chain(
+        (each.time for each in entries if each.has_year),
+        (zone.seconds for log in logs for zone in log.zones),
+        [near] if near else (),
+        (each.time for each in entries),
+    )
+    near = next(filter(is_plausible, times), 0.0)
+    for entry in entries:
+        if not entry.has_year:
+            entry.time = move_to_nearest_year(entry.time, near)
+    for log in logs:
+        _take_own_zone(log)
+    _guess_zone(logs)
+    for log in logs:
+        _put_in_order(log.entries)
+
+
+def _take_own_zone(log: Log) -> None:
+    """A log has several zones if the clocks were changed for the summer. The latest one before a line counts."""
+    zones = sorted(log.zones)
+    local_times = [zone.seconds + (zone.ahead_s or 0) for zone in zones]
+    for entry in log.entries:
+        if zones and not entry.has_zone:
+            local_time = entry.time + (entry.ahead_s or 0)
+            zone = zones[max(0, bisect(local_times, local_time) - 1)]
+            entry.time = local_time - (zone.ahead_s or 0)
+            entry.has_zone = True
+
+
+def _guess_zone(logs: Sequence[Log]) -> None:
+    """Logs without a zone get that of other logs, or UTC as in containers: whichever puts them closer to those logs."""
+    known = [entry.time for log in logs for entry in log.entries if entry.has_zone]
+    unknown = [entry for log in logs for entry in log.entries if not entry.has_zone]
+    if not known or not unknown:
+        return
+    first = min(known)
+    last = max(known)
+    choices = [[entry.time for entry in unknown]]
+    for ahead_s in {zone.ahead_s or 0 for log in logs for zone in log.zones}:
+        choices.insert(0, [entry.time + (entry.ahead_s or 0) - ahead_s for entry in unknown])
+    times = min(choices, key=lambda times: sum(max(first - time, time - last, 0) for time in times))
+    for entry, time in zip(unknown, times, strict=True):
+        entry.time = time
+
+
+def _put_in_order(entries: list[Entry]) -> None:
+    """`journalctl -r` and clouds print the latest line first. etcd 3.4 gives some lines only whole seconds."""
+    steps = [later.time - earlier.time for earlier, later in pairwise(entries)]
+    if sum(step <= -1 for step in steps) > sum(step >= 1 for step in steps):
+        entries.reverse()
+    for earlier, later in pairwise(entries):
+        if later.is_whole and 0 < earlier.time - later.time < 1:
+            later.time = earlier.time

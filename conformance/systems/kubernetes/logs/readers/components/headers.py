@@ -1,0 +1,158 @@
+"""Finds a component's message anywhere in a line or a record, then its time, then its process.
+
+Envelopes may be nested in any way, such as etcd's JSON in a line of journald in a record of Loki.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import reduce
+from itertools import islice
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.fields import (
+    OWN_TEXTS,
+    Fields,
+    decode_object,
+    find_layout,
+    flatten,
+)
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Found, Kind, find_message
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins import (
+    LEVELS,
+    Origin,
+    read_labels,
+    read_words,
+    split_file,
+)
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import (
+    KLOG,
+    STAMP,
+    Time,
+    combine,
+    read_klog,
+    read_stamp,
+    read_value,
+)
+
+LONGEST_HEADER = 1 << 12
+"""A message that starts later in its line is quoted there, so the line's time is not its own."""
+ENVELOPES = 4
+"""No more envelopes than these are opened."""
+
+_COLOUR = re.compile(r"(?:\x1b|#033|\\u001b)\[[0-9;]{0,32}[A-Za-z]")  # rsyslog writes the escape character as #033.
+_OBJECT = re.compile(r'\{ {0,8}"')
+_OWN_FIELDS = re.compile(r'(?:^|(?<!,)\s)(?:time|ts|t|timestamp|level|lvl|msg|message)=|\{ ?"')
+_OWN_TIME = re.compile(r'\b(?:time|ts|t|timestamp)(?:=|": ?)(?:"([^"]{1,64})|([^\s,]{1,64}))')
+_OWN_LEVEL = re.compile(r"(?<=\d) [CEWNID] \| |(?<=[\dZ]) \[[A-Z]{3,5}\] ")
+_AFTER_TIME = re.compile(rf" \{{[^{{}}]{{0,2048}}\}}|(?! (?i:{LEVELS})\b)(?: [\w.-]{{1,255}}){{1,2}}(?:\[\d{{1,10}}\])?: ")
+"""The labels of logcli, or the machine and the program in a line of syslog."""
+_ABOUT_OBJECTS = (Kind.WORKS, Kind.HINT, Kind.CRASHES)
+"""The fields `pod` and `node` of such a message name its subject."""
+
+
+class Message(NamedTuple):
+    """What a process has logged. `found` is None if that says nothing about leaders."""
+
+    found: Found | None
+    time: Time | None
+    origin: Origin
+
+    def within(self, outer: Message) -> Message:
+        """Add what an envelope says."""
+        return Message(self.found, combine(self.time, outer.time), self.origin.within(outer.origin))
+
+
+def read_line(line: str, depth: int = 0) -> list[Message]:
+    """Return the message of a line, or those of a record in it."""
+    line = _COLOUR.sub("", line) if "[" in line else line
+    begin = _OBJECT.search(line)
+    record = decode_object(line[begin.start() : line.rfind("}") + 1]) if begin and depth < ENVELOPES else None
+    if begin is None or record is None:
+        return [_read_text(line)]
+    prefix = line[: begin.start()]
+    fields = flatten(record)
+    if not prefix:
+        return read_record(fields, depth)
+    if find_layout(tuple(fields)).texts and not KLOG.search(prefix) and find_message(prefix) is None:
+        outer = _read_text(prefix, is_envelope=True)
+        return [message.within(outer) for message in read_record(fields, depth)]
+    return [_read_text(_append_fields(prefix.rstrip(), fields, "") + line[line.rfind("}") + 1 :])]  # zap's console
+
+
+def read_record(fields: Fields, depth: int = 0) -> list[Message]:
+    """Return the messages in the first field that has any. One that is known for messages is preferred."""
+    layout = find_layout(tuple(fields))
+    time = None
+    for path in layout.times:
+        time = time or read_value(fields[path])
+    for path in layout.texts or fields:
+        text = fields[path]
+        if not isinstance(text, str):
+            continue
+        if path in OWN_TEXTS and not (text.startswith("{") or KLOG.match(text)):
+            return [_read_own(fields, path, time)]
+        messages = [message for line in text.splitlines() for message in read_line(line, depth + 1)]
+        if len(messages) == 1 and messages[0].time is None and path.lower().endswith(("message", "msg", "body")):
+            own = _read_own(fields, path, time)
+            if own.found and own.found.pattern.kind is not Kind.CRASHES:  # The reason of a crash would include the fields.
+                return [own]
+        if any(message.found for message in messages):
+            outer = Message(None, time, read_labels(fields))
+            return [message.within(outer) for message in messages]
+    return [Message(None, time, read_labels(fields))]
+
+
+def _read_own(fields: Fields, path: str, time: Time | None) -> Message:
+    """Read a record that a process has written itself, so that the other fields belong to its message."""
+    others = fields.copy()
+    text = others.pop(path)
+    parent = path[: path.rfind(".") + 1]
+    logger = others.get(f"{parent}@module")
+    found = find_message(_append_fields(f"{logger}: {text}" if logger else text, others, parent))
+    origin = read_labels(fields)
+    if origin.name and found and found.pattern.kind in _ABOUT_OBJECTS:
+        subjects = (f"{parent}pod", f"{parent}node")
+        origin = read_labels({name: value for name, value in fields.items() if not name.startswith(subjects)})
+    return Message(found, time, origin)
+
+
+def _append_fields(text: str, fields: Fields, parent: str) -> str:
+    """Fields follow the text as name=value, as in the lines of klog and hclog."""
+    return " ".join([text, *[f"{name.removeprefix(parent)}={value}" for name, value in fields.items()]])
+
+
+def _read_text(line: str, *, is_envelope: bool = False) -> Message:
+    """Read a line of text. All before the message is its header, whose last part the process may have written itself."""
+    file, line = split_file(line.replace("\\/", "/"))  # Azure escapes slashes.
+    found = None if is_envelope else find_message(line)
+    at = found.at if found else len(line)
+    if found and at > LONGEST_HEADER:
+        return Message(found, None, Origin())
+    at = min(at, LONGEST_HEADER)
+    if klog := KLOG.search(line, 0, at + len("F0102 03:04:05.000000 1234567 ")):
+        own = Message(found, read_klog(klog), Origin(file=file, pid=klog["pid"]))
+        end = klog.start()
+    elif structured := _OWN_FIELDS.search(line, 0, at):
+        time = _OWN_TIME.search(line, structured.start())
+        own = Message(found, read_value(time[1] or time[2]) if time else None, Origin(file=file))
+        end = structured.start()
+    else:
+        own = Message(found, None, Origin(file=file))
+        end = at if is_envelope else _find_end_of_header(line[:at])
+    return own.within(_read_header(line[:end])) if end else own
+
+
+def _find_end_of_header(text: str) -> int:
+    """What follows the last time is the process's own: a level, the name of a logger, a place in the code."""
+    level = _OWN_LEVEL.search(text)
+    stamps = [*islice(STAMP.finditer(text, 0, level.start() if level else len(text)), ENVELOPES)]
+    if not stamps:
+        return 0
+    labels = _AFTER_TIME.match(text, stamps[-1].end())
+    return (labels or stamps[-1]).end()
+
+
+def _read_header(header: str) -> Message:
+    times = [read_stamp(stamp) for stamp in STAMP.finditer(header)]
+    return Message(None, reduce(combine, reversed(times), None), read_words(STAMP.sub(" ", header)))

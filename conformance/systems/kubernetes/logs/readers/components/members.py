@@ -1,0 +1,211 @@
+"""Sorts the entries of Raft's logs by cluster, member and process."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from itertools import pairwise
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.configurations import group_processes
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary import find_temporary
+
+OF_LEASES = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.LEASE_ERROR, Kind.WORKS, Kind.EXITS)
+RESTORE_S = 600.0
+"""The members of a cluster are restored one after the other, within so many seconds."""
+
+
+@dataclass(slots=True, eq=False)
+class Process:
+    """The entries of a member from one start to the next, as far as one file has them."""
+
+    member: str
+    entries: list[Entry]
+    cluster: str = ""
+    name: str = ""
+    logger: str = ""
+    """For hashicorp/raft, which tells Consul, Nomad and Vault apart."""
+    is_configured: bool = False
+    """For hashicorp/raft, whether a log has all servers of its cluster."""
+
+    @property
+    def start(self) -> Entry | None:
+        """The entry in which it has read its state from disk, unless the log begins later."""
+        return next((each for each in self.entries if each.kind is Kind.START), None)
+
+    @property
+    def is_etcd(self) -> bool:
+        return all(each.kind not in (Kind.ENTERS, Kind.WINS) for each in self.entries)
+
+
+@dataclass(slots=True)
+class Cluster:
+    """The processes of each member, the earliest first. The other fields are those of its processes."""
+
+    id: str
+    logger: str
+    is_configured: bool
+    members: dict[str, list[Process]] = field(default_factory=lambda: defaultdict(list))
+
+    def name(self, member: str) -> str:
+        """A member in a sentence."""
+        return self.members[member][0].name if member in self.members else f"member {member}"
+
+    def entries(self) -> list[tuple[str, Entry]]:
+        """All entries with their members, in the order of time."""
+        found = [(member, entry) for member, processes in self.members.items() for each in processes for entry in each.entries]
+        return sorted(found, key=lambda each: each[1].time)
+
+
+def clusters_in(logs: Sequence[Log]) -> list[Cluster]:
+    """Terms begin again when a cluster is restored, so it is another one from then on, even with the same id."""
+    processes = sorted((each for log in logs for each in _processes(log)), key=lambda each: each.entries[0].time)
+    _complete(processes)
+    by_id: dict[str, list[Process]] = defaultdict(list)
+    for process in _without_copies(processes):
+        by_id[process.cluster].append(process)
+    return [cluster for same in by_id.values() for cluster in _between_restores(same)]
+
+
+def name_entries(logs: Sequence[Log], clusters: Sequence[Cluster]) -> dict[Entry, str]:
+    """Return who has logged each entry. A start that fails names no member, so it takes the name from the rest of its log."""
+    processes = [process for cluster in clusters for same in cluster.members.values() for process in same]
+    by_log: dict[Log, set[str]] = defaultdict(set)
+    for process in processes:
+        by_log[process.entries[0].log].add(process.name)
+    names = {entry: min(by_log[log]) if len(by_log[log]) == 1 else log.name for log in logs for entry in log.entries}
+    names |= {entry: process.name for process in processes for entry in process.entries}
+    return names | {entry: entry.log.name for entry in names if entry.kind in OF_LEASES}
+
+
+def _processes(log: Log) -> Iterator[Process]:
+    """A file may have the logs of several members one after the other, or mixed."""
+    current: dict[str, Process] = {}
+    waiting: list[Entry] = []
+    member = name = ""
+    temporary = find_temporary(log)
+    for index, (entry, following) in enumerate(pairwise([*log.entries, None])):
+        assert entry is not None
+        if entry.kind in OF_LEASES or entry in temporary:
+            continue
+        name = entry.other if entry.kind is Kind.NAME else name
+        member = "" if entry.kind is Kind.NAME else entry.member or member
+        # A start logs the term that it has read as a change of role, before it says that it starts.
+        is_start = following is not None and following.kind is Kind.START and following.member == member
+        if not member or entry.kind is Kind.FORCED or (entry.kind is Kind.CLUSTER and _is_before_start(log.entries, index)):
+            waiting.append(entry)
+        elif not (is_start and entry.kind is Kind.ROLE):
+            process = current.get(member)
+            if process is None or entry.kind is Kind.START or entry.time < process.entries[-1].time - CLOCKS_DIFFER_S:
+                process = current[member] = Process(member, [], name=name)
+                yield process
+            process.entries += [*waiting, entry]
+            waiting = []
+            name = ""
+
+
+def _is_before_start(entries: Sequence[Entry], index: int) -> bool:
+    """etcd names its cluster both before it starts Raft, and once it has joined."""
+    entry = entries[index]
+    later = [each for each in entries[index + 1 : index + 5] if each.member == entry.member]
+    return any(each.kind is Kind.START for each in later[:2]) and later[0].time - entry.time < CLOCKS_DIFFER_S
+
+
+def _complete(processes: Sequence[Process]) -> None:
+    """Give each process a name and a cluster. A log that begins late has neither."""
+    clusters: dict[str, str] = {}
+    names = {each.member: each.name for each in processes if each.name not in ("", "default")}
+    _assign_configurations([process for process in processes if not process.is_etcd])
+    for process in processes:
+        named = (each.other for each in process.entries if each.kind in (Kind.CLUSTER, Kind.FORCED))
+        process.cluster = next(named, process.cluster)
+        if process.cluster:
+            clusters.setdefault(process.member, process.cluster)
+    # Members that name each other are in one cluster.
+    peers = [(each.member, entry.other) for each in processes for entry in each.entries if entry.kind in (Kind.VOTE, Kind.KNOWS)]
+    members: dict[str, set[str]] = defaultdict(set)
+    for process in processes:
+        members[process.entries[0].log.name].add(process.member)
+    for process in processes:
+        if process.member not in clusters:
+            group = _connected(process.member, peers)
+            clusters |= dict.fromkeys(
+                group - clusters.keys(),
+                min(clusters[each] for each in group if each in clusters) if group & clusters.keys() else min(group),
+            )
+        clusters[process.member] = process.cluster = process.cluster or clusters[process.member]
+        log = process.entries[0].log
+        process.name = names.get(process.member) or (process.member if len(members[log.name]) > 1 else log.name)
+
+
+def _assign_configurations(processes: Sequence[Process]) -> None:
+    for logger, groups in group_processes([(process.member, process.entries) for process in processes]).items():
+        for number, group in enumerate(groups):
+            for index in group.processes:
+                process = processes[index]
+                process.cluster = f"{logger} {number}"
+                process.logger = logger
+                process.is_configured = group.is_configured
+
+
+def _connected(member: str, peers: Sequence[tuple[str, str]]) -> set[str]:
+    group = {member}
+    pairs = set(peers)
+    while more := {each for pair in pairs if group & set(pair) for each in pair} - group:
+        group |= more
+    return group
+
+
+def _without_copies(processes: Sequence[Process]) -> Iterator[Process]:
+    """The same lines may have been saved twice, as from kubectl and from the node."""
+    kept: dict[str, Process] = {}
+    for process in processes:
+        if earlier := kept.get(process.member):
+            known = {(each.kind, each.term, each.other): each for each in earlier.entries}
+            copies = [
+                index
+                for index, each in enumerate(process.entries)
+                if each.term is not None
+                and (same := known.get((each.kind, each.term, each.other)))
+                and abs(same.time - each.time) < 1
+                if each.log is not same.log or each.time == same.time
+            ]
+            if copies:
+                earlier.entries += process.entries[copies[-1] + 1 :]
+                continue
+        kept[process.member] = process
+        yield process
+
+
+def _between_restores(processes: Sequence[Process]) -> list[Cluster]:
+    """A restored member starts in term 1. So does one that has lost its disk, but then the others go on."""
+    new_cluster = partial(Cluster, processes[0].cluster, processes[0].logger, processes[0].is_configured)
+    clusters = [new_cluster()]
+    for index, process in enumerate(processes):
+        had_terms = any((entry.term or 0) > 1 for each in clusters[-1].members.get(process.member, ()) for entry in each.entries)
+        if had_terms and _is_new(process) and not _others_go_on(process, clusters[-1], processes[index + 1 :]):
+            clusters.append(new_cluster())
+        clusters[-1].members[process.member].append(process)
+    return clusters
+
+
+def _is_new(process: Process) -> bool:
+    return process.start is not None and process.start.term in (0, 1)
+
+
+def _others_go_on(process: Process, cluster: Cluster, later: Sequence[Process]) -> bool:
+    began = process.entries[0].time
+    for member, processes in cluster.members.items():
+        next_ = next((each for each in later if each.member == member), None)
+        if next_ is not None and not _is_new(next_) and member != process.member:
+            return True
+        is_restored = next_ is not None and next_.entries[0].time < began + RESTORE_S
+        if member != process.member and not is_restored and processes[-1].entries[-1].time > began:
+            return True
+    # One that is told of a term from before has met such a member, whose log is missing.
+    highest = max(entry.term or 0 for each in cluster.members[process.member] for entry in each.entries)
+    return next((each.term or 0 for each in process.entries if (each.term or 0) > 1), 0) >= highest > 2

@@ -1,0 +1,71 @@
+"""Names each log after its process, so that the logs of one process share a name, and those of two do not."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Sequence
+from itertools import pairwise
+from pathlib import PurePath
+
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Log
+
+_SUFFIX = re.compile(r"(?:\.(?:log|txt|json|jsonl|ndjson|csv|gz|zst|xz|bz2|insecure|\d[\d-]{0,16})|-\d{8,10}){1,8}$")
+_ADDRESS = re.compile(r"\d{1,3}(?:\.\d{1,3}){3}")
+_SAYS_NOTHING = re.compile(r"\d{0,6}|current|previous|logs?|rotated|stdout|stderr")
+_POD = re.compile(r"[a-z0-9-]{1,63}_([a-z0-9.-]{1,253})_[0-9a-f-]{1,36}")
+"""A folder of /var/log/pods: the namespace, the name and the uid."""
+
+
+def name_logs(logs: Sequence[Log]) -> None:
+    """Name the logs. Those that would share a name are told apart by the nearest folders in which their paths differ."""
+    by_name: dict[str, list[Log]] = defaultdict(list)
+    for log in logs:
+        file = _find_place(log)[-1]
+        log.name = "/".join(filter(None, (log.origin.name, file))) if log.origin.file else log.origin.name or file
+        by_name[log.name].append(log)
+    for same in by_name.values():
+        # An export may spread the lines of one pod over a folder for each hour.
+        if not (all(log.origin.name for log in same) and are_successive(same)):
+            _tell_apart([(log, _find_place(log, is_whole=True)) for log in same])
+
+
+def are_successive(logs: Sequence[Log]) -> bool:
+    """Whether each log ends before the next one begins, as rotated files do."""
+    periods = sorted((log.entries[0].time, log.entries[-1].time) for log in logs)
+    return all(earlier[1] <= later[0] for earlier, later in pairwise(periods))
+
+
+def _find_place(log: Log, *, is_whole: bool = False) -> list[str]:
+    """Return a log's path up to the part that names it. The kubelet and must-gather name the folder of a pod, not the file."""
+    path = PurePath(log.origin.file or log.path)
+    folders = [*PurePath(log.path).parent.parts] if is_whole and log.origin.file else []
+    address = _ADDRESS.search(path.name)
+    kept = address.end() if address else 0
+    stem = path.name[:kept] + _SUFFIX.sub("", path.name[kept:])
+    parts = [*path.parent.parts]
+    if not _SAYS_NOTHING.fullmatch(stem):
+        return [*folders, *parts, stem]
+    while parts and _SAYS_NOTHING.fullmatch(parts[-1]):
+        parts.pop()
+    while len(parts) > 1 and parts[-1] in parts[-2]:  # a container whose pod has its name
+        parts.pop()
+    if len(parts) > 1 and (pod := _POD.fullmatch(parts[-2])):
+        parts[-2:] = [f"{pod[1]}/{parts[-1]}"]
+    elif parts and (pod := _POD.fullmatch(parts[-1])):
+        parts[-1] = pod[1]
+    if stem.isdecimal() and not any(map(_POD.fullmatch, path.parts)):
+        parts = []  # 1.log and 2.log are two processes, unless the kubelet has numbered them.
+    return [*folders, *(parts or [*path.parent.parts, stem or path.name])]
+
+
+def _tell_apart(places: Sequence[tuple[Log, list[str]]]) -> None:
+    by_part: dict[str, list[tuple[Log, list[str]]]] = defaultdict(list)
+    for log, place in places:
+        by_part[place[-1] if place else ""].append((log, place[:-1]))
+    for part, same in by_part.items():
+        if len(by_part) > 1 and part:
+            for log, _ in same:
+                log.name = f"{part}/{log.name}"
+        if part and len(same) > 1:
+            _tell_apart(same)

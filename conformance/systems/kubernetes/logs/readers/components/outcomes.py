@@ -1,0 +1,34 @@
+"""The properties that ordinary logs can decide, and what their checks find."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from kubeproof.conformance.run.format import Violation
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
+
+ELECTION_SAFETY = "election_safety"
+ONE_VOTE = "one_vote_per_term"
+MONOTONE_TERM = "monotone_term"
+DURABLE = "durable_state"
+UP_TO_DATE = "vote_up_to_date"
+SAME_HASH = "same_hash"
+
+
+@dataclass(slots=True)
+class Outcomes:
+    """`checked` are the properties that could have failed. `obstacles` say why one does not hold although none has.
+
+    `doubts` say why one may be violated, which makes the whole verdict `unknown`.
+    """
+
+    checked: set[str] = field(default_factory=set)
+    obstacles: dict[str, str] = field(default_factory=dict)
+    doubts: dict[str, str] = field(default_factory=dict)
+    violations: list[tuple[Entry, Violation]] = field(default_factory=list)
+
+    def violated(self, id_: str, reason: str, *lines: tuple[Entry, str]) -> None:
+        """Note a violation, which the last of the lines completes."""
+        self.checked.add(id_)
+        evidence = [entry.evidence(what) for entry, what in (lines[-1], *lines[:-1])]
+        self.violations.append((lines[-1][0], Violation(id_, reason, evidence)))

@@ -1,0 +1,153 @@
+"""Checks what the ordinary logs of Raft can prove: who has led which term, and what each member has kept on its disk."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import Cluster, Process
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import (
+    DURABLE,
+    ELECTION_SAFETY,
+    MONOTONE_TERM,
+    ONE_VOTE,
+    UP_TO_DATE,
+    Outcomes,
+)
+
+
+class Witness(NamedTuple):
+    """A line in which a `member` names the `leader` of a term, which may be itself."""
+
+    member: str
+    leader: str
+    term: int
+    entry: Entry
+
+
+def witnesses(cluster: Cluster) -> Iterator[Witness]:
+    """In the order of time. Before version 1.7, hashicorp/raft names the term only when it becomes a candidate."""
+    candidacies: dict[str, int | None] = {}
+    for member, entry in cluster.entries():
+        if entry.kind is Kind.ENTERS:
+            candidacies[member] = entry.term
+        elif entry.kind is Kind.WINS and (term := entry.term or candidacies.get(member)):
+            yield Witness(member, member, term, entry)
+        elif entry.term and (entry.kind is Kind.KNOWS or (entry.kind, entry.other) == (Kind.ROLE, "leader")):
+            yield Witness(member, entry.other if entry.kind is Kind.KNOWS else member, entry.term, entry)
+
+
+def check_cluster(cluster: Cluster, outcomes: Outcomes) -> None:
+    """No rule here compares the clocks of two members."""
+    _check_leaders(cluster, outcomes)
+    for member, processes in cluster.members.items():
+        if processes[0].is_etcd:
+            _check_terms(cluster.name(member), processes, outcomes)
+            _check_votes(cluster, member, outcomes)
+            _check_log(cluster.name(member), processes, outcomes)
+
+
+def check_strangers(clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
+    """Two leaders of a term are in doubt if the logs do not tell whether they are in one cluster of hashicorp/raft."""
+    first: dict[tuple[str, int], tuple[Cluster, Witness]] = {}
+    for cluster in clusters:
+        if not cluster.logger:
+            continue
+        for witness in witnesses(cluster):
+            other, earlier = first.setdefault((cluster.logger, witness.term), (cluster, witness))
+            is_repeated = earlier.member == witness.member and witness.entry.kind is Kind.WINS
+            if is_repeated and witness.entry.log is earlier.entry.log and witness.entry.time != earlier.entry.time:
+                why = f"{witness.entry.log.path} has two wins of term {witness.term}, but does not tell its servers apart"
+                outcomes.doubts.setdefault(ELECTION_SAFETY, why)
+            if other.id != cluster.id and not (other.is_configured and cluster.is_configured):
+                both = f"{other.name(earlier.leader)} and {cluster.name(witness.leader)} both win term {witness.term}"
+                why = f"{both}, but may be in two clusters: add their logs from the start, or check each cluster alone"
+                outcomes.doubts.setdefault(ELECTION_SAFETY, why)
+
+
+def _check_leaders(cluster: Cluster, outcomes: Outcomes) -> None:
+    by_term: dict[int, dict[str, Witness]] = {}
+    for witness in witnesses(cluster):
+        if len(cluster.members) > 1:
+            outcomes.checked.add(ELECTION_SAFETY)
+        by_term.setdefault(witness.term, {}).setdefault(witness.leader, witness)
+    for term, leaders in by_term.items():
+        if len(leaders) > 1:
+            names = [cluster.name(each) for each in leaders]
+            lines = [
+                (
+                    each.entry,
+                    f"{cluster.name(each.member)} {'wins' if each.member == each.leader else f'follows {name} in'} term {term}",
+                )
+                for each, name in zip(leaders.values(), names, strict=True)
+            ]
+            outcomes.violated(ELECTION_SAFETY, f"{' and '.join(names)} are both leader of term {term}", *lines)
+
+
+def _check_terms(name: str, processes: Sequence[Process], outcomes: Outcomes) -> None:
+    last: Entry | None = None
+    stored: Entry | None = None
+    for process in processes:
+        for entry in process.entries:
+            if entry.term is None:
+                stored = last if entry.kind is Kind.STOPS else stored
+                continue
+            if last is not None and entry.time >= last.time:
+                outcomes.checked.add(MONOTONE_TERM)
+                if entry.term < (last.term or 0):
+                    _report_term(name, entry, stored if entry.kind is Kind.START else last, outcomes)
+                    stored = None
+            # etcd logs a term before it stores it. By the time that it knows the leader, it has had a message of that term.
+            last = entry
+            stored = entry if entry.kind in (Kind.START, Kind.KNOWS) else stored
+
+
+def _report_term(name: str, entry: Entry, had: Entry | None, outcomes: Outcomes) -> None:
+    if had is None or (had.term or 0) <= (entry.term or 0):
+        why = f"{name} restarts in term {entry.term}, but may have crashed before it had stored the next one"
+        outcomes.obstacles.setdefault(MONOTONE_TERM, why)
+        return
+    now = f"{name} {'restarts' if entry.kind is Kind.START else 'is'} in term {entry.term}"
+    outcomes.violated(MONOTONE_TERM, f"{now} after term {had.term}", (had, f"{name} is in term {had.term}"), (entry, now))
+
+
+def _check_votes(cluster: Cluster, member: str, outcomes: Outcomes) -> None:
+    name = cluster.name(member)
+    votes = dict[int, tuple[str, Entry]]()
+    for process in cluster.members[member]:
+        unsent: set[int] = set()
+        for entry in process.entries:
+            is_candidate = (entry.kind, entry.other) == (Kind.ROLE, "candidate")
+            if entry.kind in (Kind.KNOWS, Kind.STOPS):
+                unsent.clear()
+            if entry.term is None or not (is_candidate or entry.kind is Kind.VOTE):
+                continue
+            outcomes.checked.add(ONE_VOTE)
+            vote = member if is_candidate else entry.other, entry
+            first = votes.setdefault(entry.term, vote)
+            unsent = {entry.term}
+            if first[0] != vote[0]:
+                both = [(each, f"{name} votes for {cluster.name(candidate)}") for candidate, each in (first, vote)]
+                reason = f"{name} votes for {cluster.name(first[0])} and for {cluster.name(vote[0])} in term {entry.term}"
+                outcomes.violated(ONE_VOTE, reason, *both)
+        for term in unsent:  # a vote that a crash takes before it is stored was never sent
+            del votes[term]
+
+
+def _check_log(name: str, processes: Sequence[Process], outcomes: Outcomes) -> None:
+    """A log goes back only by a truncation. etcd stores entries before the term, so a start in a term has all earlier ones."""
+    had: Entry | None = None
+    for entry in (each for process in processes for each in process.entries if each.last or each.kind is Kind.TRUNCATES):
+        if entry.last and entry.commit > entry.last[1]:
+            outcomes.violated(DURABLE, f"{name} has lost entries up to its commit index {entry.commit}", _cite_log(entry))
+        elif had and () < entry.last < had.last and (had.term or 0) <= (entry.term or 0) and had.time <= entry.time:
+            outcomes.violated(DURABLE, f"{name} has lost entries that it had stored", _cite_log(had), _cite_log(entry))
+        if () < entry.offered < entry.last:
+            outcomes.violated(UP_TO_DATE, f"{name} votes for a candidate whose log is behind its own", _cite_log(entry))
+        had = entry
+
+
+def _cite_log(entry: Entry) -> tuple[Entry, str]:
+    return entry, f"its log ends with entry {entry.last[1]} of term {entry.last[0]}"

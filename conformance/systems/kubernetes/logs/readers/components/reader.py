@@ -1,0 +1,194 @@
+"""Reads the entries of ordinary logs, and notes the messages that cannot become one."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from pathlib import PurePath
+from typing import NamedTuple
+
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.ndjson import read_blocks
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.dates import complete_dates
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.documents import Record
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import AT_ONCE_S, Entry, Log
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.headers import Message, read_line, read_record
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.headings import Heading
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Found, Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.names import name_logs
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins import Origin
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.records import BEGINNING, find_records, read_lines
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.wrappers import join_wrappers
+
+BURST_S = 10.0
+"""Equal hints within so many seconds of a first one are only counted."""
+NEAR_LINES = 3
+"""A panic of Go's runtime gets the time of a line that is at most so far before it."""
+
+_REPEATED = (Kind.HINT, Kind.UNREACHABLE, Kind.CORRUPT)
+_FAILURES = (Kind.CRASHES, Kind.LOG_LOST, Kind.DAMAGED)
+_UNCLEAR = (Kind.SOME_LEASE, Kind.SOME_TERM)
+_SIGNS = (b"leaderelection.go", b" at term ")
+"""Ordinary lines about leaders have these words, and audit events hardly ever."""
+_LOGGER = re.compile(r"(?<![\w.])([\w.]{0,64}raft): ")
+
+
+class Unplaced(NamedTuple):
+    """A message that lacks its time, or else the Lease, the member or the term that it is about."""
+
+    path: str
+    line: int
+    has_time: bool
+
+
+@dataclass(slots=True)
+class _File:
+    """What the lines of a file have said about those that follow: the last heading, and the last time with its line."""
+
+    heading: Origin = field(default_factory=Origin)
+    is_by_hand: bool = False
+    has_headings: bool = False
+    dated: Time | None = None
+    dated_line: int = 0
+
+
+def has_entries(block: bytes) -> bool:
+    """Whether some lines have a message about leaders."""
+    logs = ComponentLogs()
+    logs.read("", [block])
+    return bool(logs.paths)
+
+
+class ComponentLogs:
+    """Takes files. `skipped` counts the messages that have not become entries."""
+
+    def __init__(self) -> None:
+        self.skipped = 0
+        self.paths: set[str] = set()
+        """The files that have a message about leaders."""
+        self.unplaced: dict[Kind, Unplaced] = {}
+        """The first skipped message of each kind."""
+        self._logs: dict[tuple[str, str, str], Log] = {}
+        self._files: dict[str, _File] = {}
+
+    def read(self, path: str, blocks: Iterable[bytes]) -> None:
+        """Read a file, whose blocks end with a line."""
+        self._files[path] = _File()
+        self._take(path, find_records(blocks))
+
+    def read_line(self, path: str, number: int, line: bytes) -> None:
+        """Read a further line of a file. It stands among the events of an audit log or a watch."""
+        has_headings = self._files[path].has_headings or number <= BEGINNING
+        self._take(path, read_lines([(number, line)], has_headings=has_headings))
+
+    def watch(self, path: str, chunks: Iterable[bytes], limits: Limits) -> Iterator[bytes]:
+        """Pass on the chunks of an export of audit events. If it also has ordinary lines, read the file again for those."""
+        is_mixed = False
+        for chunk in chunks:
+            is_mixed = is_mixed or _has_ordinary_line(chunk)
+            yield chunk
+        if not is_mixed:
+            return
+        if path == "-" or not os.path.isfile(path):
+            raise InvalidInput(path, None, "expected a file: an export of both audit events and other logs is read twice")
+        self.read(path, read_blocks(path, limits))
+
+    def _take(self, path: str, records: Iterable[Record | tuple[int, Heading]]) -> None:
+        file = self._files[path]
+        for line, record in records:
+            if isinstance(record, Heading):
+                # Two files may have the same heading, such as the name of their component.
+                file.heading = Origin(file=record.file and f"{PurePath(path).stem}/{record.file}")
+                file.has_headings = file.is_by_hand = True
+                continue
+            for found, time, origin in read_line(record) if isinstance(record, str) else read_record(record):
+                if found and found.pattern.kind is Kind.HEADING:
+                    file.heading = Origin(file=found.groups["other"] or "")
+                    file.is_by_hand = False
+                    continue
+                if time is not None:
+                    file.dated_line = line
+                    file.dated = time
+                elif found and found.pattern.kind in _FAILURES and line - file.dated_line <= NEAR_LINES:
+                    time = file.dated
+                # A line's own label says more than a heading that a person has written.
+                is_under_heading = file.heading.file and not (file.is_by_hand and origin.name)
+                self._add(path, line, Message(found, time, origin.within(file.heading) if is_under_heading else origin))
+
+    def _add(self, path: str, line: int, message: Message) -> None:
+        found, time, origin = message
+        if found:
+            self.paths.add(path)
+        if found and (time is None or found.pattern.kind in _UNCLEAR):
+            self.skipped += 1
+            self.unplaced.setdefault(found.pattern.kind, Unplaced(path, line, time is not None))
+        elif time is not None:
+            key = path, origin.file, origin.name
+            log = self._logs.get(key) or self._logs.setdefault(key, Log(path, origin))
+            if time.has_zone and time.ahead_s is not None and (not log.zones or log.zones[-1].ahead_s != time.ahead_s):
+                log.zones.append(time)
+            if found:
+                _append(log, _make_entry(log, line, found, time, origin.pid))
+
+    def finished(self, near: float | None) -> list[Log]:
+        """All logs. Times without a year get that which puts them closest to the other lines, or to `near`."""
+        logs = join_wrappers([log for log in self._logs.values() if log.entries])
+        complete_dates(logs, near)
+        name_logs(logs)
+        for log in logs:
+            _name_servers(log)
+        return logs
+
+
+def _has_ordinary_line(chunk: bytes) -> bool:
+    for sign in _SIGNS:
+        at = chunk.find(sign)
+        while at >= 0:
+            # The status of a terminated container may quote the last 2 KB of its log.
+            if chunk.find(b"terminated", max(0, at - 4096), at) < 0:
+                return True
+            at = chunk.find(sign, at + 1)
+    return False
+
+
+def _make_entry(log: Log, line: int, found: Found, time: Time, pid: str) -> Entry:
+    pattern = found.pattern
+    groups = found.groups
+    term = groups.get("term")
+    other = groups.get("other") or ""
+    hint = pattern.hint
+    if pattern.kind in (Kind.ENTERS, Kind.WINS):
+        logger = _LOGGER.search(found.text)
+        hint = logger[1] if logger else "raft"
+        other = other.lower()
+    entry = Entry(log, line, pattern.kind, *time, pid, groups.get("member") or "", int(term) if term else None, other, hint)
+    if groups.get("last_term"):
+        entry.last = tuple(int(each) for name in ("last_term", "last_index") if (each := groups.get(name)))
+        entry.offered = tuple(int(each) for name in ("offered_term", "offered_index") if (each := groups.get(name)))
+        entry.commit = int(groups.get("commit") or 0)
+    return entry
+
+
+def _append(log: Log, entry: Entry) -> None:
+    if entry.kind is Kind.WORKS and log.entries and (log.entries[-1].kind, log.entries[-1].pid) == (Kind.WORKS, entry.pid):
+        entry = max(log.entries.pop(), entry, key=lambda each: each.time)  # Only the latest work of a process matters.
+    if entry.kind in _REPEATED:
+        key = entry.hint, "" if entry.hint else entry.other
+        first = log.bursts.get(key)
+        if first is not None and abs(entry.time - first.time) < (BURST_S if entry.hint else AT_ONCE_S):
+            first.count += 1
+            return
+        log.bursts[key] = entry
+    log.entries.append(entry)
+
+
+def _name_servers(log: Log) -> None:
+    """A log of hashicorp/raft without its server's address, as all in JSON are, stands for that server."""
+    entries = [entry for entry in log.entries if entry.kind in (Kind.ENTERS, Kind.WINS)]
+    if not any(entry.member for entry in entries):
+        for entry in entries:
+            entry.member = log.name

@@ -1,0 +1,45 @@
+"""A message about leaders that was recognised and could not be placed may be the one that shows a violation."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.properties import ONE_LEADER
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.members import OF_LEASES
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import (
+    DURABLE,
+    ELECTION_SAFETY,
+    MONOTONE_TERM,
+    ONE_VOTE,
+    SAME_HASH,
+    Outcomes,
+)
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import Unplaced
+
+NO_TIMES = "save the log with kubectl logs --timestamps, or journalctl -o short-iso"
+
+_PROPERTIES = {
+    **dict.fromkeys((Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.SOME_LEASE), ONE_LEADER),
+    **dict.fromkeys((Kind.ROLE, Kind.KNOWS, Kind.LOSES, Kind.ENTERS, Kind.WINS, Kind.SOME_TERM), ELECTION_SAFETY),
+    **dict.fromkeys((Kind.LOG_LOST, Kind.DAMAGED), DURABLE),
+    Kind.START: MONOTONE_TERM,
+    Kind.VOTE: ONE_VOTE,
+    Kind.CORRUPT: SAME_HASH,
+}
+_LACKING = {Kind.SOME_LEASE: "does not name its Lease", Kind.SOME_TERM: "does not name its member and term"}
+
+
+def list_concerned(kinds: Collection[Kind]) -> list[str]:
+    """Return the properties of Raft, that of Leases, or all if the kinds of the messages do not tell."""
+    ids = {ONE_LEADER if kind in OF_LEASES else _PROPERTIES.get(kind) for kind in kinds} - {None}
+    of_raft = [] if ids == {ONE_LEADER} else [ELECTION_SAFETY, MONOTONE_TERM, ONE_VOTE]
+    return of_raft if ids and ONE_LEADER not in ids else [*of_raft, ONE_LEADER]
+
+
+def doubt_unplaced(unplaced: Mapping[Kind, Unplaced], outcomes: Outcomes) -> None:
+    """Put each property in doubt that such a message is about."""
+    for kind, (path, line, has_time) in unplaced.items():
+        if kind in _PROPERTIES:
+            problem = f"{_LACKING[kind]}: save whole lines with all fields" if has_time else f"has no time: {NO_TIMES}"
+            outcomes.doubts.setdefault(_PROPERTIES[kind], f"{path}:{line} could not be checked, since it {problem}")

@@ -1,0 +1,243 @@
+"""Reads audit events out of the JSON that clouds, webhooks and `jq -s` put around them.
+
+Such a file may be one value of any size, even on one line, so it is read record by record.
+"""
+
+from __future__ import annotations
+
+import codecs
+import json
+import re
+from array import array
+from collections.abc import Generator, Iterable, Iterator
+from typing import Any, NamedTuple
+
+import msgspec
+
+from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.ndjson import MAX_LINE_BYTES
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.readers.gke import audit_event_of
+
+CONTAINERS = frozenset({"events", "logEvents", "records", "items", "entries", "results", "value"})
+"""The fields with arrays of records: of CloudWatch, its subscriptions, Azure's Event Hubs, webhooks and Google's Logging API."""
+WRAPPERS = ("message", "@message", "properties", "log", "log_s", "value")
+"""The fields of a record that have its event, as text or in a further record."""
+BATCH = 200
+"""Events in a block."""
+NO_EVENT = "expected a record with an audit event"
+
+Record = tuple[int, Any]
+"""A line, and the value that begins in it."""
+
+_IS_AUDIT = re.compile(rb'auditID\\*"|"serviceName":\s*"k8s\.io"')
+_IS_WRAPPED = re.compile(rb'auditID\\|"protoPayload"|"items":\s*\[\s*\{|"(?:properties|log|message)":\s*\{')
+_BETWEEN = re.compile(r"[\s,:]*")
+_OPENING = re.compile(r'[^"]{0,200}"[^"]{0,200}"')
+# Google's exports have every number as a float.
+_decode = json.JSONDecoder(parse_float=lambda text: int(text[:-2]) if text.endswith(".0") else float(text)).raw_decode
+_encode = msgspec.json.Encoder().encode
+
+
+def is_export(start: bytes) -> bool:
+    """Whether a file that begins like this has audit events, but not one on each line."""
+    start = start.lstrip()
+    found = _IS_AUDIT.search(start)
+    if found is None or not start.startswith((b"{", b"[")) or start.startswith(b'{"log":'):  # Docker splits long lines
+        return False
+    if start.startswith(b"["):
+        return start[1:].lstrip().startswith((b"{", b"[", b'"'))  # not the prefix of `kubectl logs`
+    return start.startswith((b"{\n", b"{\r")) or _IS_WRAPPED.search(start, 0, found.end()) is not None
+
+
+class Boundary(NamedTuple):
+    """How an export separates its records: the `gap` between two, and the `opening` of the second, up to its first field."""
+
+    is_in_array: bool
+    gap: bytes
+    opening: bytes
+
+    def find_last(self, chunk: bytes) -> int:
+        """Guess where the last record begins in a chunk. Only reading the text before it can confirm that."""
+        found = chunk.rfind(self.gap + self.opening)
+        return found + len(self.gap) if found >= 0 else len(chunk)
+
+    def enclose(self, chunks: list[bytes]) -> Iterator[bytes]:
+        """Make an export of the text between two boundaries."""
+        return iter([b"[", *chunks, b"]"] if self.is_in_array else chunks)
+
+
+class Export:
+    """`blocks` has the audit events, one on each line. `lines` has for each of them the line of the file where it begins.
+
+    The outermost `boundary` that it has passed lets workers read further `chunks`.
+    """
+
+    def __init__(self, path: str, chunks: Iterator[bytes]) -> None:
+        self.lines = array("I", [0])
+        self.chunks = chunks
+        self.boundary: Boundary | None = None
+        self._path = path
+        self._utf8 = codecs.getincrementaldecoder("utf-8")("replace")
+        self._text = ""
+        self._at = 0
+        self._line, self._counted = 1, 0
+        """The line of the position up to which lines are counted."""
+        self._waits_in_array: bool | None = None
+        """It is None unless the next chunk is requested between two records."""
+
+    def blocks(self) -> Iterator[bytes]:
+        """Raises Incomplete and InvalidInput, after the last whole event."""
+        events: list[bytes] = []
+        try:
+            for found in self._records():
+                if found is not None:
+                    events += self._convert(*found)
+                if found is None or len(events) >= BATCH:
+                    yield b"\n".join([*events, b""])
+                    events.clear()
+        except (Incomplete, InvalidInput):
+            yield b"\n".join([*events, b""])
+            self.lines.append(self._line)
+            raise
+        yield b"\n".join([*events, b""])
+
+    def is_waiting_at(self, boundary: Boundary) -> bool:
+        """Whether the next chunk is being requested at such a boundary. All events before it have then been yielded."""
+        undecoded, _ = self._utf8.getstate()
+        return self._waits_in_array is boundary.is_in_array and not undecoded
+
+    def list_lines(self) -> array[int]:
+        """Return the lines of the events so far and the current line, counted from 0."""
+        return array("I", [line - 1 for line in (*self.lines[1:], self._here())])
+
+    def skip(self, lines: Iterable[int]) -> None:
+        """Pass over the next records, which another Export has read. `lines` is from its `list_lines`."""
+        first = self._here()
+        self.lines.extend([first + line for line in lines])
+        self._line = self.lines.pop()
+
+    def _convert(self, line: int, record: Any) -> list[bytes]:
+        try:
+            events = list(_events_in(record))
+        except (ValueError, TypeError, AttributeError, RecursionError) as error:
+            raise InvalidInput(self._path, line, f"{NO_EVENT}: {error}") from error
+        self.lines.extend([line] * len(events))
+        return events
+
+    def _records(self) -> Iterator[Record | None]:
+        """Yield None before a chunk is requested between two records."""
+        try:
+            while first := (yield from self._next_record(is_in_array=False)):
+                if first == "[":
+                    yield from self._elements()
+                elif first == "{":
+                    yield from self._object()
+                else:
+                    raise InvalidInput(self._path, self._here(), f"expected a JSON object or array, got {first!r}")
+        except (ValueError, TypeError, RecursionError) as error:
+            raise InvalidInput(self._path, self._here(), f"{NO_EVENT}: {error}") from error
+
+    def _elements(self) -> Iterator[Record | None]:
+        self._at += 1
+        while (yield from self._next_record(is_in_array=True)) != "]":
+            yield self._here(), self._value()
+        self._at += 1
+
+    def _object(self) -> Iterator[Record | None]:
+        """The records in an object, and that object without them."""
+        line = self._here()
+        fields = {}
+        self._at += 1
+        while self._next() != "}":
+            name = self._value()
+            if self._next() == "[" and name in CONTAINERS:
+                yield from self._elements()
+            else:
+                fields[name] = self._value()
+        self._at += 1
+        yield line, fields
+
+    def _next_record(self, *, is_in_array: bool) -> Generator[None, None, str]:
+        """Do as `_next`, where a record may begin."""
+        end = self._at
+        if self._skip_gap():
+            if self.boundary is None or (self.boundary.is_in_array and not is_in_array):
+                self._note_boundary(end, is_in_array=is_in_array)
+            return self._text[self._at]
+        yield None
+        self._waits_in_array = is_in_array
+        first = self._next()
+        self._waits_in_array = None
+        return first
+
+    def _note_boundary(self, end: int, *, is_in_array: bool) -> None:
+        follows_record = self._text.endswith(("}", "]", '"'), 0, end)
+        opening = _OPENING.match(self._text, self._at)
+        if follows_record and opening and not opening[0].startswith("]"):
+            self.boundary = Boundary(is_in_array, self._text[end : self._at].encode(), opening[0].encode())
+
+    def _skip_gap(self) -> bool:
+        """Go to the next value or bracket. Return whether the text that is read so far has one."""
+        self._at = _BETWEEN.match(self._text, self._at).end()  # type: ignore[union-attr]
+        return self._at < len(self._text)
+
+    def _next(self) -> str:
+        """Go to the next value or bracket, and return its first character; "" at the end of the file."""
+        while not self._skip_gap():
+            if not self._read():
+                return ""
+        return self._text[self._at]
+
+    def _value(self) -> Any:
+        while True:
+            try:
+                value, end = _decode(self._text, self._at)
+            except json.JSONDecodeError as error:
+                # The longest token that may be cut in two is an escaped pair of surrogates.
+                is_cut = error.msg.startswith("Unterminated") or len(self._text[error.pos :].rstrip()) < len(r"\uD83D\uDE00")
+                if not is_cut or len(self._text) - self._at > MAX_LINE_BYTES:
+                    self._at = error.pos
+                    raise InvalidInput(self._path, self._here(), f"expected JSON: {error.msg.lower()}") from None
+                if not self._read():
+                    self._here()
+                    raise Incomplete from None
+                continue
+            if end < len(self._text) or not self._read():  # a number may go on
+                self._at = end
+                return value
+
+    def _here(self) -> int:
+        self._line += self._text.count("\n", self._counted, self._at)
+        self._counted = self._at
+        return self._line
+
+    def _read(self) -> bool:
+        chunk = next(self.chunks, None)
+        if chunk is not None:
+            self._here()
+            self._text = self._text[self._at :] + self._utf8.decode(chunk)
+            self._at = 0
+            self._counted = 0
+        return chunk is not None
+
+
+def _events_in(record: Any) -> Iterator[bytes]:
+    """Exports also have the lines of other logs, which are omitted."""
+    if isinstance(record, str):
+        if '"auditID"' in record:
+            yield record.strip().replace("\n", " ").encode(errors="replace")
+    elif isinstance(record, list):
+        for each in record:
+            yield from _events_in(each)
+    elif not isinstance(record, dict):
+        return
+    elif "auditID" in record:
+        yield _encode(record)
+    elif "protoPayload" in record:
+        if (event := audit_event_of(record)) is not None:
+            yield _encode(event)
+    else:
+        for name, value in record.items():
+            if name in WRAPPERS or name in CONTAINERS:
+                yield from _events_in(value)

@@ -1,0 +1,176 @@
+"""Reads an audit log with several processes, with the same result as one.
+
+A worker reads a piece as if it were a whole log, sorts its facts and writes them to a temporary file. The parent takes the
+pieces in their order, and gives lines, clocks and actors their numbers in the whole log. It reads a piece by itself if that has
+an error, or if the log begins again in it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterable, Iterator, Sequence
+from contextlib import closing
+from functools import partial
+from itertools import chain
+from math import inf
+from typing import Any, NamedTuple
+
+from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Malformed, Outcome
+from kubeproof.conformance.systems.kubernetes.logs.facts.order import Extent, Ordered, Spill
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import Processes
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Audited, Context, Sorted
+from kubeproof.conformance.systems.kubernetes.logs.facts.streams import Streams
+from kubeproof.conformance.systems.kubernetes.logs.readers import pieces
+from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
+from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Boundary, Export
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import Lines
+from kubeproof.conformance.systems.kubernetes.logs.readers.pieces import Piece
+from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Journal
+from kubeproof.conformance.workers.processes import map_in_order
+
+FEW_PIECES = 2
+"""For so few, workers would save less time than a user notices."""
+
+
+class _Summary(NamedTuple):
+    """What a worker has found in a piece. Its places count from 0, and its facts are in a Spill."""
+
+    lines: int
+    events: int
+    cut: list[int]
+    others: dict[int, bytes]
+    """The lines without an event, by their places."""
+    journal: Journal
+    processes: Processes
+    audited: Audited
+    versioned: list[Extent]
+    timed: list[Extent]
+    renewals: list[Extent]
+    export_lines: Sequence[int] = ()
+    """If the piece is of an export, the lines of its events."""
+
+
+class ParallelReader:
+    """Adds to `facts` and to the context what `lines`, which has an AuditReader, would find in a log."""
+
+    def __init__(self, lines: Lines, context: Context, facts: Sorted, jobs: int, limits: Limits) -> None:
+        assert isinstance(lines.reader, AuditReader)
+        self._lines = lines
+        self._servers = lines.reader.servers
+        self._context = context
+        self._facts = facts
+        self._jobs = jobs
+        self._limits = limits
+
+    def read_file(self, path: str, blocks: Iterator[bytes]) -> None:
+        """Read blocks that are the whole text of a file."""
+        start = next(blocks, b"")
+        with pieces.open_ranges(path, start) as ranges:
+            if len(ranges) > FEW_PIECES:
+                self._read_pieces(ranges)
+            else:
+                self.read_stream(chain((start,), blocks))
+
+    def read_stream(self, blocks: Iterator[bytes]) -> None:
+        """Read blocks whose size is not known in advance. Workers start only when there have been many."""
+        self._read_here(pieces.take_blocks(blocks, FEW_PIECES * pieces.PIECE_BYTES))
+        for first in blocks:
+            self._read_pieces(pieces.gather(chain((first,), blocks)))
+
+    def read_export(self, export: Export) -> None:
+        """Read an export. If it is long, workers also take the events out of its records."""
+        blocks = export.blocks()
+        self._read_here(pieces.take_blocks(blocks, FEW_PIECES * pieces.PIECE_BYTES))
+        if export.boundary is None:
+            self._read_here(blocks)
+            return
+        with closing(self._adopt_records(export, export.chunks, export.boundary)) as export.chunks:
+            self._read_here(blocks)
+
+    def _adopt_records(self, export: Export, chunks: Iterator[bytes], boundary: Boundary) -> Generator[bytes]:
+        """Yield the chunks that are left to the export. Pieces end where records seem to, and a wrong guess only costs time."""
+        spill = Spill()
+        work = partial(_summarise_records, spill, boundary)
+        with closing(map_in_order(work, pieces.gather(chunks, boundary.find_last), self._jobs, self._limits.check)) as results:
+            for piece, summary in results:
+                if summary is not None and export.is_waiting_at(boundary) and self._servers.keeps_clock(summary.journal.times):
+                    self._adopt(summary, spill)
+                    export.skip(summary.export_lines)
+                else:
+                    yield from piece
+
+    def _read_pieces(self, tasks: Iterable[Piece]) -> None:
+        spill = Spill()
+        with closing(map_in_order(partial(_summarise_lines, spill), tasks, self._jobs, self._limits.check)) as results:
+            for piece, summary in results:
+                if summary is not None and self._servers.keeps_clock(summary.journal.times):
+                    self._adopt(summary, spill)
+                else:
+                    self._read_here(pieces.read_piece(piece))
+
+    def _read_here(self, blocks: Iterable[bytes]) -> None:
+        for block in blocks:
+            self._limits.check()
+            self._facts.add(self._lines.read(block))
+
+    def _adopt(self, summary: _Summary, spill: Spill) -> None:
+        lines = self._lines
+        audited = self._context.audited
+        actors = self._servers.replay(summary.journal)
+        self._context.processes.merge(summary.processes, actors)
+        audited.with_bodies |= summary.audited.with_bodies
+        audited.without_bodies |= summary.audited.without_bodies
+        read = partial(_read_renumbered, spill, lines.place, self._servers.number, actors)
+        self._facts.versioned.adopt(summary.versioned, read)
+        self._facts.timed.adopt(summary.timed, read)
+        self._facts.renewals.adopt(summary.renewals, read)
+        for place in summary.cut:
+            lines.note_cut(lines.place + place)
+        for place, line in summary.others.items():
+            lines.pass_on(lines.place + place, line)
+        lines.place += summary.lines
+        lines.events += summary.events
+
+
+def _summarise_lines(spill: Spill, piece: Piece) -> _Summary | None:
+    return _summarise(spill, pieces.read_piece(piece))
+
+
+def _summarise_records(spill: Spill, boundary: Boundary, piece: list[bytes]) -> _Summary | None:
+    export = Export("", boundary.enclose(piece))
+    summary = _summarise(spill, export.blocks())
+    return summary and summary._replace(export_lines=export.list_lines())
+
+
+def _summarise(spill: Spill, blocks: Iterable[bytes]) -> _Summary | None:
+    """Read a piece in a worker. Return None if it has an error."""
+    facts = Sorted(Ordered("at", inf), Ordered("ended", inf), Ordered("ended", inf))
+    context = Context(Clocks(), Streams(lambda *_: None), Processes(), facts.renewals, Audited())
+    journal = Journal(context.clocks, context.processes)
+    others: dict[int, bytes] = {}
+    lines = Lines(AuditReader(context, journal), context.streams, 0, others.__setitem__)
+    try:
+        for block in blocks:
+            facts.add(lines.read(block))
+    except (Malformed, InvalidInput, Incomplete):
+        return None
+    versioned, timed, renewals = [ordered.hand_over(spill) for ordered in facts]
+    return _Summary(
+        lines.place, lines.events, lines.cut, others, journal, context.processes, context.audited, versioned, timed, renewals
+    )
+
+
+def _read_renumbered(spill: Spill, place: int, clock: int, actors: dict[int, int], extent: Extent) -> list[Any]:
+    """Read a batch of the piece that begins at a place."""
+    batch = spill.read(extent)
+    for fact in batch:
+        if type(fact) is not Outcome:
+            fact.place += place
+        if (request := fact.request) is not None:
+            request.place += place
+            request.clock = clock
+            request.actor = actors[request.actor]
+    return batch

@@ -1,0 +1,153 @@
+"""The API servers that have written one audit log: their clocks, and the clients that send them requests.
+
+That is all that the meaning of a line takes from the lines before it. So a worker that reads a piece of the log keeps a
+`Journal`, which is replayed after the earlier pieces.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections.abc import Iterable
+
+import msgspec
+from msgspec import field
+
+from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, Clocks
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import NO_ACTOR
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import Fields
+from kubeproof.conformance.systems.kubernetes.logs.facts.processes import COMPONENTS, Actor, Processes
+from kubeproof.conformance.systems.kubernetes.objects.writes import actor_of
+
+CLOCKS = 16
+"""A log that begins again more often is in no order."""
+RESTART_S = 1.0
+"""An API server that restarts writes nothing for at least so long."""
+ACTORS = 50_000
+"""So many senders are cached. Tokens rotate, so their number grows with the log."""
+SERVER = "system:apiserver"
+"""The user as which an API server sends requests to itself. Each process makes up a uid for it."""
+
+Sender = tuple[bytes, bytes, str]
+"""The fields user, sourceIPs and userAgent of an event, the first two as JSON."""
+
+
+class _Extra(Fields, frozen=True):
+    credential: tuple[str, ...] = field(default=(), name="authentication.kubernetes.io/credential-id")
+    pod: tuple[str, ...] = field(default=(), name="authentication.kubernetes.io/pod-uid")
+
+
+class _User(Fields, frozen=True):
+    username: str = ""
+    uid: str = ""
+    extra: _Extra | None = None
+
+
+_user = msgspec.json.Decoder(_User).decode
+_addresses = msgspec.json.Decoder(tuple[str, ...] | None).decode
+
+
+class Servers:
+    """Follows a log line by line. `number` is that of the current clock; `actors` has the number and name of each sender."""
+
+    def __init__(self, clocks: Clocks, processes: Processes) -> None:
+        self._clocks = clocks
+        self._processes = processes
+        self._clocks_seen = 0
+        self._begin_clock()
+
+    def pass_time(self, ended: float) -> None:
+        """Take the time of the next line. Where a log begins again, the next lines are of another machine."""
+        clock = self._clock
+        back = clock.latest - ended
+        if -RESTART_S < back <= 0:
+            clock.latest = ended
+        elif back < 0:
+            self._quiet_since = clock.latest
+            clock.latest = ended
+            clock.earliest = clock.earliest or ended
+        elif back <= CLOCKS_DIFFER_S:
+            clock.disorder = max(clock.disorder, back)
+        elif self._clocks_seen < CLOCKS:
+            self._begin_clock()
+            self._clock.earliest = self._clock.latest = ended
+        else:
+            clock.is_one = False
+            clock.is_mixed = True
+
+    def add_actor(self, sender: Sender) -> tuple[int, str]:
+        """Return the number and the name of a sender that `actors` lacks."""
+        user_json, addresses_json, agent = sender
+        user = _user(user_json or b"{}")
+        addresses = _addresses(addresses_json or b"[]") or ()
+        if user.username == SERVER and user.uid and user.uid not in self._uids:
+            self._uids.add(user.uid)
+            clock = self._clock
+            clock.restarts.append(self._quiet_since)
+            clock.is_one = len(self._uids) == 1 and not clock.is_mixed
+        extra = user.extra or _Extra()
+        product = agent.partition("/")[0]
+        credential = "".join(extra.credential[:1])
+        # Tokens rotate while a process runs. Its pod and its certificate stay.
+        token = credential if credential.startswith("JTI=") else ""
+        lasting = "".join(extra.pod[:1]) if token or extra.pod else credential
+        actor = Actor(user.username, "".join(addresses[:1]), product, lasting, token * (product in COMPONENTS), self.number)
+        if len(self.actors) > ACTORS:
+            self.actors.clear()
+        found = self._processes.number(actor), actor_of(agent, user.username) or "a client"
+        self.actors[sender] = found
+        return found
+
+    def keeps_clock(self, times: Iterable[float]) -> bool:
+        """Whether the next lines, which have these times, all belong to the current clock."""
+        latest = self._clock.latest
+        for time in times:
+            if time > latest:
+                latest = time
+            elif latest - time > CLOCKS_DIFFER_S:
+                return self._clocks_seen >= CLOCKS
+        return True
+
+    def replay(self, journal: Journal) -> dict[int, int]:
+        """Take the next lines, which must keep the clock. Return the actors' numbers, by those in the journal."""
+        numbers = {NO_ACTOR: NO_ACTOR}
+        passed = 0
+        for count, sender, number in journal.senders:
+            self._pass_times(journal.times[passed:count])
+            passed = count
+            numbers[number], _ = self.actors.get(sender) or self.add_actor(sender)
+        self._pass_times(journal.times[passed:])
+        return numbers
+
+    def _pass_times(self, times: Iterable[float]) -> None:
+        for time in times:
+            self.pass_time(time)
+
+    def _begin_clock(self) -> None:
+        self.number = self._clocks.add()
+        self._clock = self._clocks.all[self.number]
+        self._clocks_seen += 1
+        self.actors: dict[Sender, tuple[int, str]] = {}
+        self._uids: set[str] = set()
+        self._quiet_since = 0.0
+
+
+class Journal(Servers):
+    """Notes the `times` of lines, and the new `senders`: each with the count of times so far, and the number of its actor."""
+
+    def __init__(self, clocks: Clocks, processes: Processes) -> None:
+        super().__init__(clocks, processes)
+        self.times = array("d")
+        self.senders: list[tuple[int, Sender, int]] = []
+
+    def pass_time(self, ended: float) -> None:
+        times = self.times
+        # A time between two close ones shows neither disorder nor a restart.
+        if len(times) > 1 and times[-2] <= times[-1] <= ended < times[-2] + RESTART_S / 2:
+            times[-1] = ended
+        else:
+            times.append(ended)
+
+    def add_actor(self, sender: Sender) -> tuple[int, str]:
+        number, name = super().add_actor(sender)
+        self.senders.append((len(self.times), sender, number))
+        return number, name

@@ -1,0 +1,230 @@
+"""The files of a recording: finds out what each has, and reads their facts."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Generator, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from itertools import chain
+from typing import Any, NamedTuple
+
+import msgspec
+from msgspec import Raw
+
+from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.log_lines import Unwrap, views
+from kubeproof.conformance.run.ndjson import line_ends, whole_lines
+from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context, Sorted
+from kubeproof.conformance.systems.kubernetes.logs.readers.audit import AuditReader
+from kubeproof.conformance.systems.kubernetes.logs.readers.clients import ClientReader
+from kubeproof.conformance.systems.kubernetes.logs.readers.components.reader import ComponentLogs
+from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import EtcdReader
+from kubeproof.conformance.systems.kubernetes.logs.readers.exports import Export, is_export
+from kubeproof.conformance.systems.kubernetes.logs.readers.lines import Lines, is_of_logger
+from kubeproof.conformance.systems.kubernetes.logs.readers.parallel import ParallelReader
+from kubeproof.conformance.systems.kubernetes.logs.readers.runs import RunReader, is_header
+from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
+    ListReader,
+    StreamReader,
+    WatchReader,
+    is_list,
+    one_line_each,
+)
+
+LINES = 1 << 32
+"""More than a file has."""
+RECOGNISED_LINES = 1000
+"""After so many lines of other text, a file is taken for an ordinary log."""
+_OF_KUBECTL = re.compile(rb'\s*\{\s*"(?:apiVersion|kind|type|object)"')
+
+
+KINDS: dict[type[Any], tuple[frozenset[str], ...]] = {
+    AuditReader: (frozenset({"auditID", "stage"}),),
+    ClientReader: (frozenset({"t0", "t1", "method", "path"}),),
+    WatchReader: (frozenset({"kind", "stream", "t"}),),
+    EtcdReader: (frozenset({"Header", "Events"}), frozenset({"from_revision", "kind"}), frozenset({"member", "kind"})),
+    StreamReader: (frozenset({"type", "object"}), frozenset({"apiVersion", "kind", "metadata"})),
+}
+"""The fields that identify the lines for each reader. Files are read in this order: a write says most about a version."""
+
+
+class Source(NamedTuple):
+    """A file whose lines a reader understands. It `is_verbatim` unless they are taken out of other text, as by an `export`."""
+
+    path: str
+    blocks: Iterator[bytes]
+    reader: type[Any]
+    export: Export | None = None
+    is_verbatim: bool = False
+
+
+def reader_of(line: bytes) -> type[Any] | None:
+    """The reader for files with this line, if there is one."""
+    if is_header(line):
+        return RunReader
+    try:
+        fields = msgspec.json.decode(line, type=dict[str, Raw])
+    except (ValueError, RecursionError):
+        return None
+    if is_of_logger(fields):
+        return None
+    found = next((reader for reader, known in KINDS.items() if any(each <= fields.keys() for each in known)), None)
+    return found or (ListReader if is_list(next(iter(fields.values()), Raw(b""))) else None)
+
+
+def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits: Limits) -> Source | None:
+    """Find the reader for a file, by the first of its lines that one understands. Those before it may be an ordinary log."""
+    first = next(chunks, b"")
+    if is_export(first):
+        export = Export(path, components.watch(path, chain((first,), chunks), limits))
+        return Source(path, export.blocks(), AuditReader, export)
+    blocks = whole_lines(chain((first,), chunks), path, limits)
+    if _has_indented_objects(first):
+        blocks = one_line_each(blocks)
+    found: list[tuple[type[Any], Unwrap, bytes]] = []
+    components.read(path, _take_ordinary(path, blocks, found))
+    if not found:
+        return None
+    reader, unwrap, start = found[0]
+    blocks = chain((start,), blocks)
+    if unwrap is not iter:
+        blocks = _sift(path, blocks, b"auditID" if reader is AuditReader else b"{", components)
+    return Source(path, unwrap(blocks), reader, is_verbatim=unwrap is iter)
+
+
+def _has_indented_objects(start: bytes) -> bool:
+    """Other JSON on many lines may be an export of ordinary logs, whose records keep their lines."""
+    if not start.lstrip().startswith((b"{\n", b"{\r")):
+        return False
+    return bool(_OF_KUBECTL.match(start) or _reader_in(next(one_line_each(iter((start,))))))
+
+
+def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[Any], Unwrap, bytes]]) -> Iterator[bytes]:
+    """Yield the blocks before the first that a reader understands. That one is added to `found`, with its reader."""
+    passed = 0
+    has_lost_events = False
+    with suppress(Incomplete):
+        for block in blocks:
+            # An API server may print its audit log among its own lines.
+            if (passed < RECOGNISED_LINES or b"auditID" in block) and (reading := _reader_in(block)):
+                found.append((*reading, b"\n" * passed + block))
+                return
+            # If its backend fails, it prints a summary of each lost event (k8s.io/apiserver, pkg/audit/metrics.go).
+            has_lost_events = has_lost_events or b"Error in audit plugin" in block
+            if not has_lost_events:
+                _require_no_audit_event(path, passed + 1, block)
+            yield block
+            passed += line_ends(block)
+
+
+def _sift(path: str, blocks: Iterable[bytes], sign: bytes, components: ComponentLogs) -> Iterator[bytes]:
+    """Pass on blocks that are still to lose their prefixes. Read the lines that lack the sign of events as an ordinary log."""
+    first = 1
+    for block in blocks:
+        for number, line in enumerate(block.split(b"\n"), first):
+            if line and sign not in line:
+                components.read_line(path, number, line)
+        first += line_ends(block)
+        yield block
+
+
+def _require_no_audit_event(path: str, line: int, block: bytes) -> None:
+    """To skip events that no reader has taken might hide a violation."""
+    if (at := find_audit_event(block)) >= 0:
+        problem = "expected audit events as JSON, got another form, such as CSV, YAML or flattened keys: export them as JSON"
+        raise InvalidInput(path, line + line_ends(block[:at]), problem)
+
+
+def find_audit_event(block: bytes) -> int:
+    """Return where a text has an audit event in any form, or -1. The API server's own lines have an id, but no stage."""
+    stage = block.find(b"ResponseComplete")
+    return stage if stage >= 0 and re.search(rb"(?i)auditid|audit: id=", block) else -1
+
+
+def _reader_in(block: bytes) -> tuple[type[Any], Unwrap] | None:
+    for line in block.split(b"\n"):
+        for text, unwrap in views(line):
+            if reader := reader_of(text):
+                return reader, iter if text == line else unwrap
+    return None
+
+
+class Sources:
+    """Reads files one after the other. `events` counts their lines, `remarks` says what was left out."""
+
+    def __init__(self, sources: Iterable[Source], components: ComponentLogs) -> None:
+        self._components = components
+        order = [RunReader, *KINDS, ListReader]
+        self._sources = sorted(sources, key=lambda source: order.index(source.reader))
+        self.events = 0
+        self.remarks: list[str] = []
+
+    @property
+    def are_several(self) -> bool:
+        return len(self._sources) > 1
+
+    @property
+    def have_audit_log(self) -> bool:
+        return any(each.reader is AuditReader for each in self._sources)
+
+    def follow(self, context: Context) -> Generator[list[Fact]]:
+        """Yield the facts of all files in blocks, as soon as they are read."""
+        for number, source in enumerate(self._sources):
+            with self._reading(number, context) as lines:
+                yield from map(lines.read, source.blocks)
+
+    def read(self, context: Context, facts: Sorted, jobs: int, limits: Limits) -> None:
+        """Add the facts of all files to `facts`. Long audit logs are read by `jobs` processes."""
+        for number, source in enumerate(self._sources):
+            with self._reading(number, context) as lines:
+                if source.reader is AuditReader and jobs > 1:
+                    _read_in_parallel(source, ParallelReader(lines, context, facts, jobs, limits))
+                else:
+                    for block in source.blocks:
+                        facts.add(lines.read(block))
+
+    def place(self, place: int) -> tuple[str, int]:
+        """The file and the line of a place."""
+        number, line = divmod(place, LINES)
+        source = self._sources[number]
+        return source.path, line if source.export is None else source.export.lines[line]
+
+    def _read_ordinary(self, place: int, line: bytes) -> None:
+        number, line_number = divmod(place, LINES)
+        source = self._sources[number]
+        if source.is_verbatim:  # The others were read with their prefixes or envelopes.
+            self._components.read_line(source.path, line_number, line)
+
+    @contextmanager
+    def _reading(self, number: int, context: Context) -> Iterator[Lines]:
+        source = self._sources[number]
+        lines = Lines(source.reader(context), context.streams, number * LINES + 1, self._read_ordinary)
+        try:
+            yield lines
+        except Incomplete:
+            lines.cut.append(lines.place)
+            lines.place += 1
+        finally:
+            self.events += lines.events
+        if lines.cut:
+            self.remarks.append(f"{source.path}: {_left_out(lines)}")
+
+
+def _read_in_parallel(source: Source, reader: ParallelReader) -> None:
+    if source.export is not None:
+        reader.read_export(source.export)
+    elif source.is_verbatim:
+        reader.read_file(source.path, source.blocks)
+    else:
+        reader.read_stream(source.blocks)
+
+
+def _left_out(lines: Lines) -> str:
+    if lines.cut == [lines.place - 1]:
+        return "the last line is truncated and was skipped"
+    first = lines.cut[0] % LINES
+    where = f"line {first} is" if len(lines.cut) == 1 else f"{len(lines.cut)} lines from line {first} on are"
+    return f"{where} incomplete and skipped"

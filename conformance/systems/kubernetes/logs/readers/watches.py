@@ -1,0 +1,293 @@
+"""Reads watches: recordings of them, with the lists that they begin with, and streams as servers and kubectl print them."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from datetime import datetime
+
+import msgspec
+from msgspec import Raw, field
+
+from kubeproof.conformance.run.format import Incomplete
+from kubeproof.conformance.systems.kubernetes.logs.facts import facts
+from kubeproof.conformance.systems.kubernetes.logs.facts.bodies import NO_BODY
+from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Listing, Malformed, Request, Scope, Sighting
+from kubeproof.conformance.systems.kubernetes.logs.facts.objects import (
+    EVENTS,
+    Document,
+    Fields,
+    resource_named,
+    resource_of,
+    version_of,
+)
+from kubeproof.conformance.systems.kubernetes.logs.facts.reading import Context, document_in, form_of, items_in, listed
+from kubeproof.conformance.systems.kubernetes.logs.facts.silence import Silences
+from kubeproof.conformance.systems.kubernetes.logs.facts.streams import BOOKMARK, PRINTED, Stream, likely_namespace
+
+CHANGES = {"ADDED": facts.ADDED, "MODIFIED": facts.MODIFIED, "DELETED": facts.DELETED}
+SELECTED_CHANGES = {"ADDED": facts.PRESENT, "MODIFIED": facts.MODIFIED, "DELETED": facts.LEFT, PRINTED: facts.PRESENT}
+"""With a selector, an object is ADDED when it begins to match and DELETED when it ceases to."""
+END_OF_LIST = b'"k8s.io/initial-events-end"'
+"""The annotation of the bookmark that follows the objects of a streaming list."""
+
+
+class WatchLine(Fields, frozen=True):
+    """A line of a recording (docs/checking-kubernetes.md)."""
+
+    kind: str
+    stream: str = ""
+    t: datetime | None = None
+    t0: datetime | None = None
+    type: str = ""
+    object: Raw = NO_BODY
+    resource_version: str | None = None
+    wanted: str | None = field(default=None, name="param_resourceVersion")
+    namespace: str = ""
+    label_selector: str = ""
+    field_selector: str = ""
+    items: Raw = NO_BODY
+    page: int = 1
+    more: bool = False
+    reduced: bool = False
+
+
+class WatchReader:
+    """Reads a recording, whose lines belong to several streams. Their order is checked immediately."""
+
+    type = WatchLine
+    decode = msgspec.json.Decoder(WatchLine).decode
+
+    def __init__(self, context: Context) -> None:
+        self._clock = context.clocks.add()
+        self._streams = context.streams
+        self._open: dict[str, Stream] = {}
+        self._silences: dict[str, Silences] = defaultdict(Silences)
+        """By server."""
+        self._begun: dict[str, tuple[int, int, list[Sighting]]] = {}
+        """By stream, the version, the last page and the items of a list that goes on in later lines."""
+
+    def facts(self, place: int, line: WatchLine) -> Sequence[Fact]:
+        """The facts in a line."""
+        stream = self._open.get(line.stream)
+        if stream is None:
+            if line.kind not in ("EVENT", "LIST", "WATCH"):
+                return ()
+            if "/" not in line.stream:
+                raise Malformed(place, f"stream: expected SERVER/RESOURCE, got {line.stream!r}")
+            stream = self._open[line.stream] = self._streams.open(line.stream, line.stream.split("/")[1])
+        if line.label_selector or line.field_selector:
+            stream.shows_all, stream.selectors = False, (line.label_selector, line.field_selector)
+        stream.declared_namespace = line.namespace or stream.declared_namespace
+        reached = stream.reached
+        found: Sequence[Fact] = ()
+        if line.kind == "EVENT":
+            found = _event(stream, place, line.type, bytes(line.object), facts.REDUCED * line.reduced)
+        elif line.kind == "LIST":
+            found = self._list(stream, place, line)
+        elif line.kind == "WATCH":
+            stream.resume(version_of(line.resource_version or ""))
+        if line.t:
+            self._note_time(stream, place, line, line.t.timestamp(), reached)
+        return found
+
+    def _note_time(self, stream: Stream, place: int, line: WatchLine, time: float, reached: int) -> None:
+        silences = self._silences[line.stream.partition("/")[0]]
+        if stream.reached != reached:
+            silences.note_progress(stream, time, place)
+        if line.kind == "WATCH":
+            silences.note_start(stream, time)
+        elif line.kind == "CLOSE":
+            silences.note_end(stream, time)
+        elif "ERROR" in line.kind or line.type == "ERROR":  # the client knows that its watch has failed
+            stream.silent_since = stream.overdue = None
+
+    def _list(self, stream: Stream, place: int, line: WatchLine) -> Sequence[Fact]:
+        if not (version := version_of(line.resource_version or "")):
+            raise Malformed(place, f"resourceVersion: expected a number, got {line.resource_version!r}")
+        begun_at, page, items = self._begun.pop(line.stream, (0, 0, []))
+        if line.page == 1:
+            items = []
+        elif (begun_at, page) != (version, line.page - 1):
+            stream.interrupt()
+            if page != line.page - 1:  # the pages are not in order, so the list says nothing
+                return ()
+            return (Listing(version, place, stream.resource, None, oldest=begun_at, newest=begun_at),)
+        for item in items_in(line.items, stream.resource, place):
+            item.resource = _resource_in(stream, item.form)
+            item.form = facts.REDUCED if line.reduced else item.form
+            items.append(item)
+        if line.more:
+            stream.interrupt()
+            self._begun[line.stream] = version, line.page, items
+            return ()
+        stream.restart(version, items)
+        if stream.leg is not None:
+            for item in items:
+                item.stream, item.leg = stream.number, stream.leg
+        scope = Scope("", line.label_selector, line.field_selector)
+        listing = Listing(
+            version, place, stream.resource, None, scope, oldest=version_of(line.wanted or ""), stream=stream.number
+        )
+        if line.t0 and line.t and not line.wanted and stream.resource != EVENTS:
+            listing.request = Request(version, place, line.t0.timestamp(), line.t.timestamp(), self._clock, "list")
+        return listed(listing, items)
+
+
+class ListLine(Fields, frozen=True):
+    """A list, and the times of call and return."""
+
+    t0: datetime
+    t1: datetime
+    resource_version: str
+    items: Raw = NO_BODY
+
+
+def is_list(value: Raw) -> bool:
+    """Whether a JSON value is a list with its times."""
+    try:
+        return bool(msgspec.json.decode(value, type=ListLine))
+    except (ValueError, RecursionError):
+        return False
+
+
+class ListReader:
+    """Reads lists of several resources in one line, by resource."""
+
+    type = dict[str, ListLine]
+    decode = msgspec.json.Decoder(dict[str, ListLine]).decode
+
+    def __init__(self, context: Context) -> None:
+        self._clock = context.clocks.add()
+
+    def facts(self, place: int, line: dict[str, ListLine]) -> Sequence[Fact]:
+        """The facts in a line."""
+        found: list[Fact] = []
+        for resource, each in line.items():
+            if not (version := version_of(each.resource_version)):
+                raise Malformed(place, f"{resource}.resourceVersion: expected a number, got {each.resource_version!r}")
+            request = Request(version, place, each.t0.timestamp(), each.t1.timestamp(), self._clock, "list")
+            items = items_in(each.items, resource, place)
+            scope = Scope(likely_namespace(resource, {item.name.partition("/")[0] for item in items}))
+            found += listed(Listing(version, place, resource, None, scope, None if resource == EVENTS else request), items)
+        return found
+
+
+class _StreamLine(Fields, frozen=True):
+    type: str | None = None
+    object: Raw = NO_BODY
+    kind: str = ""
+
+
+class StreamReader:
+    """Reads one watch, which may have a selector: events as a server sends them, or objects as kubectl prints them."""
+
+    type = Raw
+    decode = msgspec.json.Decoder(Raw).decode
+    _decode_line = msgspec.json.Decoder(_StreamLine).decode
+
+    def __init__(self, context: Context) -> None:
+        self._stream = context.streams.open("the watch", "", shows_all=False)
+        self._printed: dict[str, int] = {}
+        """By uid, a hash of the object without its version."""
+
+    def facts(self, place: int, raw: Raw) -> Sequence[Fact]:
+        """The facts in a line."""
+        line = self._decode_line(raw)
+        content = bytes(raw)
+        if line.object and not line.kind:
+            return _event(self._stream, place, line.type or "", bytes(line.object))
+        document = document_in("object", content, place)
+        if document.kind.endswith("List") and document.items:
+            return _printed_items(document, place)
+        if document.kind == "Status":
+            return ()
+        event = _change(self._stream, place, PRINTED, document, content)
+        # kubectl prints an object that leaves the watch once more, with the version at which it has left.
+        digest = hash(content.replace(b'"%d"' % event.at, b""))
+        if self._printed.pop(event.uid, None) == digest:
+            event.change = facts.LEFT
+            event.content = b""
+        else:
+            self._printed[event.uid] = digest
+        if document.metadata.is_final:
+            event.change |= facts.DELETED
+        return (event,)
+
+
+def _printed_items(list_: Document, place: int) -> Sequence[Sighting]:
+    """Nothing says what a printed list has selected, so only its items count."""
+    items = items_in(list_.items, "", place)
+    for item in items:
+        own = document_in("items", item.content, place)
+        item.resource = resource_of(own.kind or list_.kind.removesuffix("List"), own.api_version or list_.api_version)
+    # The items of one resource are from one revision, which is not below any of theirs.
+    latest = {item.resource: item.at for item in sorted(items, key=lambda item: item.at)}
+    for item in items:
+        item.until = latest[item.resource]
+    return items
+
+
+def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
+    """Put each object that kubectl prints on many lines on the last of them."""
+    begun: list[bytes] = []
+    for block in blocks:
+        lines = block.split(b"\n")
+        for at, line in enumerate(lines):
+            if begun or line.rstrip() == b"{":
+                begun.append(line)
+                lines[at] = b""
+            if begun and line.rstrip() == b"}":
+                lines[at] = b"".join(begun)
+                begun = []
+        yield b"\n".join(lines)
+    if begun:
+        raise Incomplete("the last object is truncated and was skipped")
+
+
+def _event(stream: Stream, place: int, type_: str, content: bytes, form: str = "") -> Sequence[Fact]:
+    if type_ == "ERROR":
+        return ()
+    if type_ not in SELECTED_CHANGES and type_ != BOOKMARK:
+        raise Malformed(place, f"type: expected ADDED, MODIFIED, DELETED, BOOKMARK or ERROR, got {type_!r}")
+    document = document_in("object", content or b"{}", place)
+    if type_ != BOOKMARK:
+        return (_change(stream, place, type_, document, content, form),)
+    at = _require_version(document, place)
+    ends_list = END_OF_LIST in content and stream.is_initial and not stream.is_sorted
+    stream.bookmark(Sighting(at, place, facts.WATCH, 0, stream.resource, ""))
+    stream.is_listed = stream.is_listed or ends_list
+    if not (ends_list and stream.resource):  # nothing says what a plain stream has selected
+        return ()
+    items = [Sighting(last.at, last.place, facts.LIST, facts.PRESENT, *key, last.uid) for key, last in stream.objects.items()]
+    return listed(Listing(at, place, stream.resource, None, Scope("", *stream.selectors or ()), stream=stream.number), items)
+
+
+def _require_version(document: Document, place: int) -> int:
+    text = document.metadata.resource_version
+    if not (at := version_of(text)):
+        raise Malformed(place, f"object.metadata.resourceVersion: expected a number, got {text!r}")
+    return at
+
+
+def _change(stream: Stream, place: int, type_: str, document: Document, content: bytes, form: str = "") -> Sighting:
+    metadata = document.metadata
+    at = _require_version(document, place)
+    resource = _resource_in(stream, document.api_version) or resource_of(document.kind, document.api_version)
+    name = f"{metadata.namespace}/{metadata.name}"
+    form = form or form_of(document)
+    event = Sighting(at, place, facts.WATCH, SELECTED_CHANGES[type_], resource, name, metadata.uid, content, form)
+    event.stream, event.leg = stream.number, stream.leg
+    if stream.shows_all and (stream.is_sorted or type_ != "ADDED"):
+        event.change = CHANGES.get(type_, event.change)
+    elif type_ == "DELETED":
+        event.content = b""  # it is the previous state, whatever the change was
+    stream.take(type_, event)
+    return event
+
+
+def _resource_in(stream: Stream, api_version: str) -> str:
+    """The name of a stream may lack the group of a custom resource."""
+    if stream.resource and "." not in stream.resource:
+        stream.resource = resource_named(stream.resource, api_version.rpartition("/")[0])
+    return stream.resource
