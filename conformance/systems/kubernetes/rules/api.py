@@ -1,4 +1,9 @@
-"""Rules about the API server: concurrent writes, deletions, and admission."""
+"""Rules about the API server: optimistic concurrency, graceful deletion, consistent reads, evictions and admission.
+
+Controllers rely on these guarantees, for example that an update with a stale resourceVersion fails. Each decorated function is
+one rule (see rule.py). Those that parse request bodies run only in scripts (scripted/), where the form of each request is
+known. The others need only stored objects, so they also check simulations and logs.
+"""
 
 from __future__ import annotations
 
@@ -52,12 +57,12 @@ COUNTED = {"pods", "configmaps", "count/secrets", "requests.cpu", "requests.memo
 
 
 def _is_about(write: Write) -> bool:
-    """Whether the request names the object that it has changed, and not only causes the change."""
+    """Whether the request's path names the changed object. If not, the write is a side effect of the request."""
     return f"/{write.kind}/{name(write.value)}/" in f"{write.request.path}/"
 
 
 def _earlier(write: Write, history: History, kind: str) -> list[Write]:
-    """Return the writes of a kind that the request of the latest write has made before."""
+    """Return the earlier writes to objects of a kind that the same request has caused."""
     return [other for other in history.writes[history.read : -1] if other.request is write.request and other.kind == kind]
 
 
@@ -68,10 +73,12 @@ def preconditions_are_kept(write: Write, history: History) -> Finding:
     body = write.body
     if write.old is None or not _is_about(write) or not isinstance(body, dict):
         return None
-    named = body.get("preconditions") or at(body, "deleteOptions", "preconditions") or body.get("metadata") or {}
-    is_own = any(other.new is write.old for other in _earlier(write, history, write.kind))  # a deletion may be several writes
-    checked = ("uid",) if is_own else ("uid", "resourceVersion")
-    wanted = {field: named[field] for field in checked if field in named}
+    preconditions = body.get("preconditions") or at(body, "deleteOptions", "preconditions") or body.get("metadata") or {}
+    continues_own_write = any(
+        other.new is write.old for other in _earlier(write, history, write.kind)
+    )  # a deletion may be several writes
+    checked_fields = ("uid",) if continues_own_write else ("uid", "resourceVersion")
+    wanted = {field: preconditions[field] for field in checked_fields if field in preconditions}
     found = {field: write.old["metadata"][field] for field in wanted}
     return expect(found == wanted, str(wanted), found) if wanted else None
 
@@ -134,16 +141,20 @@ def deletions_wait(write: Write, history: History) -> Finding:
     if write.change == UPDATES:
         return deletions_are_final.holds(write, history)
     old = write.old or {}
-    held = finalizers(write.old)
+    pending_finalizers = finalizers(write.old)
     if write.new is not None:
-        return expect({*held} <= {*finalizers(write.new)}, f"the finalizers {held}", finalizers(write.new))
+        return expect(
+            {*pending_finalizers} <= {*finalizers(write.new)}, f"the finalizers {pending_finalizers}", finalizers(write.new)
+        )
     if write.request.method in ("PUT", "PATCH"):
-        held = write.body["metadata"].get("finalizers", held)
+        pending_finalizers = write.body["metadata"].get("finalizers", pending_finalizers)
         has_grace = not is_deleted(old) or _grace_s(old) > 0
     else:
         options = write.body.get("deleteOptions", write.body)
         has_grace = bool(node_of(old)) and not has_ended(old) and options.get("gracePeriodSeconds") != 0
-    return expect(not held and not has_grace, "no finalizer and no grace period", held or "a grace period")
+    return expect(
+        not pending_finalizers and not has_grace, "no finalizer and no grace period", pending_finalizers or "a grace period"
+    )
 
 
 def _grace_s(value: Object | None) -> int:
@@ -154,10 +165,12 @@ def _grace_s(value: Object | None) -> int:
 def accepted_writes_take_effect(outcome: Outcome, history: History) -> Finding:
     """When a deletion, an eviction, a binding or a patch of labels succeeds, the object is as it was requested to be.
     Otherwise its sender never repeats it."""
-    if outcome.code >= 400 or not (found := re.fullmatch(r"/api/v1/namespaces/([^/]+)/(\w+)/([^/]+)(.*)", outcome.request.path)):
+    if outcome.code >= 400 or not (
+        path_match := re.fullmatch(r"/api/v1/namespaces/([^/]+)/(\w+)/([^/]+)(.*)", outcome.request.path)
+    ):
         return None
-    within, kind, its_name, subresource = found.groups()
-    value = history.objects.get(kind, its_name, within)
+    object_namespace, kind, object_name, subresource = path_match.groups()
+    value = history.objects.get(kind, object_name, object_namespace)
     body = json.loads(outcome.request.body)
     if outcome.request.method == "DELETE" or subresource == "/eviction":
         return expect(is_deleted(value), "a deletion timestamp", "none", value)
@@ -176,17 +189,20 @@ def reads_are_fresh(outcome: Outcome, history: History) -> Finding:
     if request.method != "GET" or outcome.code != 200:
         return None
 
-    def number(revision: int) -> int:
+    def find_state_number(revision: int) -> int:
         return sum(write.revision <= revision for write in history.writes)
 
     wanted = request.query.get("resourceVersion")
-    (kind, _, its_name) = request.path.split("/", 5)[5].partition("/")
-    allowed = range(number(int(wanted)) if wanted else history.count, history.count + 1)
-    if its_name:
-        versions = {_version(value) for state in map(history.state, allowed) if (value := state.get(kind, its_name))}
+    (kind, _, object_name) = request.path.split("/", 5)[5].partition("/")
+    oldest_allowed = find_state_number(int(wanted)) if wanted else history.count
+    allowed = range(oldest_allowed, history.count + 1)
+    if object_name:
+        versions = {_version(value) for state in map(history.state, allowed) if (value := state.get(kind, object_name))}
         return expect(_version(body) in versions, f"a version among {sorted(versions)}", _version(body), body)
-    state = history.state(number(int(_version(body))))
-    if state.number not in allowed[: 1 if request.query.get("resourceVersionMatch") == "Exact" else None]:
+    state = history.state(find_state_number(int(_version(body))))
+    if request.query.get("resourceVersionMatch") == "Exact":
+        allowed = allowed[:1]
+    if state.number not in allowed:
         return Violation(f"the {kind} of the version {wanted or 'that is the latest'}", _version(body))
     stored = sorted(map(_version, state.all(kind)))
     listed = sorted(map(_version, body["items"]))
@@ -205,7 +221,7 @@ def evictions_are_counted(write: Write, history: History) -> Finding:
         return None
     if write.kind == "pods":
         budgets = history.objects.all("poddisruptionbudgets", namespace(write.old))
-        if not is_healthy(write.old) or not any(selects(at(each, "spec", "selector"), labels(write.old)) for each in budgets):
+        if not is_healthy(write.old) or not any(selects(at(budget, "spec", "selector"), labels(write.old)) for budget in budgets):
             return None
         return expect(_earlier(write, history, "poddisruptionbudgets"), "an update of its budget first", "none")
     old = write.old["status"]
@@ -217,13 +233,13 @@ def evictions_are_counted(write: Write, history: History) -> Finding:
 
 
 def _usage(resource: str, kind: str, values: list[Object]) -> int:
-    """Return how much some objects of a kind use of a resource of a quota."""
+    """Return how much these objects of one kind count against a quota's resource, such as `requests.cpu`."""
     if resource.removeprefix("count/") == kind:
         return len(values) * ONE
-    part, _, its_name = (f"requests.{resource}" if resource in ("cpu", "memory") else resource).partition(".")
+    part, _, resource_name = (f"requests.{resource}" if resource in ("cpu", "memory") else resource).partition(".")
     if kind != "pods" or part not in ("requests", "limits"):
         return 0
-    return sum(total_of(pod["spec"], part).get(its_name, 0) for pod in values)
+    return sum(total_of(pod["spec"], part).get(resource_name, 0) for pod in values)
 
 
 def _unscoped(quotas: list[Object]) -> list[Object]:
@@ -265,9 +281,12 @@ def quotas_show_the_usage(history: History) -> Finding:
 
 
 def _addresses(service: Object | None) -> set[str]:
+    """Return the cluster IPs and node ports that are allocated to a Service."""
     spec = at(service, "spec") or {}
     ports = [spec.get("healthCheckNodePort"), *(port.get("nodePort") for port in items(spec, "ports"))]
-    return {str(each) for each in (spec.get("clusterIP"), *items(spec, "clusterIPs"), *ports) if each and each != "None"}
+    return {
+        str(address) for address in (spec.get("clusterIP"), *items(spec, "clusterIPs"), *ports) if address and address != "None"
+    }
 
 
 @on("services", when=(CREATES, UPDATES), source="concepts/services-networking/cluster-ip-allocation/")
@@ -295,16 +314,16 @@ def pods_are_admissible(write: Write, history: History) -> Finding:
     Otherwise these policies bind no pod. The flags of a real API server may exempt it."""
     objects = history.objects
     spec = write.value["spec"]
-    within = namespace(write.value)
-    for limit in (limit for found in objects.all("limitranges", within) for limit in found["spec"]["limits"]):
+    pod_namespace = namespace(write.value)
+    for limit in (limit for limit_range in objects.all("limitranges", pod_namespace) for limit in limit_range["spec"]["limits"]):
         for size in (at(container, "resources", "limits", "cpu") for container in spec["containers"]):
             if not amount(limit["min"]["cpu"]) <= amount(size) <= amount(limit["max"]["cpu"]):
                 return Violation(f"a limit from {limit['min']['cpu']} to {limit['max']['cpu']} cpu", size)
     containers = spec["containers"] + items(spec, "initContainers")
     is_privileged = spec.get("hostNetwork") or any(at(container, "securityContext", "privileged") for container in containers)
-    if is_privileged and (level := labels(objects.get("namespaces", within)).get("pod-security.kubernetes.io/enforce")):
+    if is_privileged and (level := labels(objects.get("namespaces", pod_namespace)).get("pod-security.kubernetes.io/enforce")):
         return Violation(f"a pod of the level {level}", "a privileged one")
-    if not objects.get("serviceaccounts", spec["serviceAccountName"], within):
+    if not objects.get("serviceaccounts", spec["serviceAccountName"], pod_namespace):
         return Violation("a service account that exists", spec["serviceAccountName"])
     priority = at(objects.get("priorityclasses", spec["priorityClassName"]), "value") if "priorityClassName" in spec else 0
     return expect(spec["priority"] == priority, f"the priority {priority}", spec["priority"])

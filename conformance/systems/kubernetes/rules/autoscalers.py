@@ -1,4 +1,9 @@
-"""Rules about HorizontalPodAutoscalers, after "Algorithm details" and "Configurable scaling behavior" in their documentation."""
+"""Rules about HorizontalPodAutoscalers: they stay within their range, follow the load, and obey their scaling policies.
+
+The rules recompute the allowed number of replicas from "Algorithm details" and "Configurable scaling behavior" in Kubernetes'
+documentation, and compare it with what the controller writes. All but the first need the metrics. So they run only in scripts
+(scripted/scripts/autoscalers.py), which put the metrics into the annotation `kubeproof.io/usage`.
+"""
 
 from __future__ import annotations
 
@@ -27,8 +32,9 @@ AUTOSCALER = "horizontal-pod-autoscaler"
 AUTOSCALERS = "horizontalpodautoscalers"
 WEB = {"app": "web"}
 USAGE = "kubeproof.io/usage"
-PERIOD_S, TOLERANCE = 15, Fraction(1, 10)
-"""The defaults of --horizontal-pod-autoscaler-sync-period and --horizontal-pod-autoscaler-tolerance."""
+# The defaults of --horizontal-pod-autoscaler-sync-period and --horizontal-pod-autoscaler-tolerance.
+PERIOD_S = 15
+TOLERANCE = Fraction(1, 10)
 DOWN_WINDOW_S = 300
 PAGE = "concepts/workloads/autoscaling/horizontal-pod-autoscale/"
 on_scaling = partial(on, "replicasets", by=AUTOSCALER, reads=AUTOSCALERS, needs=SCRIPT)
@@ -43,30 +49,36 @@ def autoscalers_keep_their_range(write: Write, history: History) -> Finding:
     replicas = size(write.new)
     if replicas == size(write.old):
         return None
-    specs = [found["spec"] for state in history.recent(AUTOSCALERS) for found in state.all(AUTOSCALERS, namespace(target))]
+    specs = [
+        autoscaler["spec"] for state in history.recent(AUTOSCALERS) for autoscaler in state.all(AUTOSCALERS, namespace(target))
+    ]
     ranges = [
         (spec.get("minReplicas", 1), spec["maxReplicas"]) for spec in specs if spec["scaleTargetRef"]["name"] == name(target)
     ]
     if not ranges:
         return Violation("an autoscaler with this target", "none")
+    # Unless minReplicas is 0, a target that was scaled to zero is in maintenance mode.
     if min(ranges)[0] and not any(map(size, history.versions(write.kind, uid(target))[:-1])):
         return Violation("to stay at 0 replicas", replicas)
     return expect(any(least <= replicas <= most for least, most in ranges), "{} to {} replicas".format(*ranges[0]), replicas)
 
 
 def _decided(write: Write, history: History) -> Object | None:
-    """Return the specification of the autoscaler that has scaled by its metrics, and not to get within its range."""
+    """Return the autoscaler's spec, or None if the target was out of range, in which case metrics did not decide the write."""
     spec: Object = history.objects.all(AUTOSCALERS)[0]["spec"]
     return spec if spec["minReplicas"] <= size(write.old) <= spec["maxReplicas"] else None
 
 
 def _usage(value: Object, metric: str) -> Fraction | None:
+    """Return a metric from an object's usage annotation, a list of `metric=quantity`, or None if it is missing."""
     terms = dict(term.split("=") for term in (at(value, "metadata", "annotations", USAGE) or "").split(",") if term)
     return amount(terms[metric]) if metric in terms else None
 
 
 def _request(pod: Object, metric: str, container: str | None) -> Fraction:
-    """Return the request of a container. Without one, that of the pod as a whole, or else the sum of its containers."""
+    """Return the resource request of the named container. Without a name, return the pod-level request, or else the sum over
+    all containers.
+    """
     parts = [part for part in pod["spec"]["containers"] if container in (None, part["name"])]
     if container is None and at(pod, "spec", "resources", "requests", metric):
         parts = [pod["spec"]]
@@ -74,31 +86,41 @@ def _request(pod: Object, metric: str, container: str | None) -> Fraction:
 
 
 def _share(pod: Object, metric: str, source: Object, *, is_down: bool) -> Fraction:
-    """Return the replicas that the usage of a pod needs. That of a pod which is starting does not count."""
+    """Return a pod's usage divided by its target, which is the number of replicas that this usage needs.
+
+    A pod that is still starting does not count. A missing metric counts as fully used when scaling down, and as 0 otherwise.
+    """
     usage = _usage(pod, metric)
     target = source["target"]
     if pod["status"]["phase"] == "Pending" or (metric == "cpu" and usage is not None and not has(pod, "Ready")):
         return Fraction(0)
     if "averageValue" in target:
-        return Fraction(is_down) if usage is None else usage / amount(target["averageValue"])
+        if usage is None:
+            return Fraction(1 if is_down else 0)
+        return usage / amount(target["averageValue"])
     request = _request(pod, metric, source.get("container"))
-    return (request * is_down if usage is None else usage) / (request * Fraction(target["averageUtilization"], 100))
+    if usage is None:
+        usage = request if is_down else Fraction(0)
+    return usage / (request * Fraction(target["averageUtilization"], 100))
 
 
 def _needed(objects: Objects, *, is_down: bool) -> Fraction | float:
-    """Return the replicas that meet all targets. A usage that is not known counts as whatever does not lead to scaling."""
+    """Return the number of replicas that meets all targets. A missing metric gets a value that argues against scaling."""
     needs: list[Fraction | float] = []
     for autoscaler in objects.all(AUTOSCALERS):
         for metric in autoscaler["spec"]["metrics"]:
             source = metric[metric["type"][0].lower() + metric["type"][1:]]
-            its_name = source.get("name") or source["metric"]["name"]
+            metric_name = source.get("name") or source["metric"]["name"]
             target = source["target"]
             if metric["type"] == "External":
-                usage = _usage(autoscaler, its_name)
-                needs.append((inf if is_down else 0) if usage is None else usage / amount(target["averageValue"]))
+                usage = _usage(autoscaler, metric_name)
+                if usage is None:
+                    needs.append(inf if is_down else 0)
+                else:
+                    needs.append(usage / amount(target["averageValue"]))
             else:
                 pods = [pod for pod in objects.all("pods") if is_active(pod) and labels(pod) == WEB]
-                needs.append(sum(_share(pod, its_name, source, is_down=is_down) for pod in pods))
+                needs.append(sum(_share(pod, metric_name, source, is_down=is_down) for pod in pods))
     return max(needs, default=0)
 
 
@@ -116,13 +138,17 @@ def autoscalers_follow_the_load(write: Write, history: History) -> Finding:
         window_s = DOWN_WINDOW_S
     # A load that has ended within the first period of the window may not have been measured there.
     since = history.now - window_s + PERIOD_S
-    ended = [state for state, time in ((history.state(n), w.time) for n, w in enumerate(history.writes)) if time > since]
-    needs = [_needed(state, is_down=is_down) for state in (*ended, history.before) if state.all(AUTOSCALERS)]
+    states_in_window = [history.state(number) for number, other in enumerate(history.writes) if other.time > since]
+    needs = [_needed(state, is_down=is_down) for state in (*states_in_window, history.before) if state.all(AUTOSCALERS)]
     if is_down:
         is_justified = all(new >= need for need in needs if need < inf) and needs[-1] < old * (1 - TOLERANCE)
         return expect(is_justified, f"replicas for a load of {float(max(needs)):.1f}", f"{new} after {old}")
     # Without a behavior, Kubernetes also scales up to the highest need of the window (stabilizeRecommendation).
-    least, latest = (min(needs), needs[-1]) if "behavior" in spec else (max(needs), max(needs))
+    if "behavior" in spec:
+        least = min(needs)
+        latest = needs[-1]
+    else:
+        least = latest = max(needs)
     is_justified = new < least + 1 and latest > old * (1 + TOLERANCE)
     return expect(is_justified, f"replicas for a load of {float(least):.1f}", f"{new} after {old}")
 
@@ -141,13 +167,13 @@ def autoscalers_keep_their_pace(write: Write, history: History) -> Finding:
     allowed = []
     for policy in rules["policies"]:
         since = history.now - policy["periodSeconds"]
-        first = next(
+        period_start_size = next(
             size(other.old)
             for other in history.writes
             if other.actor == AUTOSCALER and other.kind == write.kind and other.time > since
         )
-        step = policy["value"] if policy["type"] == "Pods" else Fraction(first * policy["value"], 100)
-        allowed.append(floor(first - step) <= new <= ceil(first + step))
+        step = policy["value"] if policy["type"] == "Pods" else Fraction(period_start_size * policy["value"], 100)
+        allowed.append(floor(period_start_size - step) <= new <= ceil(period_start_size + step))
     is_allowed = {"Max": any(allowed), "Min": all(allowed), "Disabled": False}[rules["selectPolicy"]]
     return expect(is_allowed, f"a step within {rules}", f"{new} replicas after {old}")
 
@@ -160,5 +186,10 @@ def autoscalers_respond(history: History) -> Finding:
     pods = sum(is_active(pod) and labels(pod) == WEB for pod in objects.all("pods"))
     least, most = (_needed(objects, is_down=is_down) for is_down in (False, True))
     replicas = size(objects.all("replicasets")[0])
-    wanted = ceil(least) if least > pods + 1 else ceil(most) if most < pods - 1.5 else replicas
+    if least > pods + 1:
+        wanted = ceil(least)
+    elif most < pods - 1.5:
+        wanted = ceil(most)
+    else:
+        wanted = replicas
     return expect(replicas == wanted, f"{wanted} replicas", replicas, objects.all("replicasets")[0])

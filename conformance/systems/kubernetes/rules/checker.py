@@ -1,4 +1,9 @@
-"""Checks rules on a history, whoever supplies its writes: a script, a simulation, a test of an operator, or logs."""
+"""Discovers the rules of this package, and dispatches each write or event to the rules that apply to it.
+
+Scripts, simulations, tests of operators and the checker of logs all use it. Each selects with `rules_with` the rules whose
+inputs it can supply (a log, for example, does not show the state of the cloud), and passes its writes to a `Checker`.
+`describe` turns a violation into a sentence for the user.
+"""
 
 from __future__ import annotations
 
@@ -14,18 +19,18 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.conformance.systems.kubernetes.rules.rule import WRITE, Finding, Rule, Violation
 
 UNREADABLE = KeyError, TypeError, ValueError, AttributeError, IndexError, ArithmeticError
-"""What a rule raises for an object that no API server has validated."""
+"""The exceptions that a rule may raise for a malformed object, which no API server has validated."""
 
 
 @cache
 def all_rules() -> dict[str, Rule]:
     """Return the rules of all files in this folder, by their ids."""
-    modules = [import_module(f"{__package__}.{found.name}") for found in iter_modules([str(Path(__file__).parent)])]
+    modules = [import_module(f"{__package__}.{info.name}") for info in iter_modules([str(Path(__file__).parent)])]
     return {value.id: value for module in modules for value in vars(module).values() if isinstance(value, Rule)}
 
 
 def rules_with(*available: str) -> list[Rule]:
-    """Return the rules that need nothing but objects and what is `available`."""
+    """Return the rules that need only stored objects and the `available` inputs, such as CLOUD."""
     return [rule for rule in all_rules().values() if {*rule.needs} <= {*available}]
 
 
@@ -45,12 +50,19 @@ class Checker:
         ]
 
     def check_write(self, write: Write, history: History) -> dict[str, Finding]:
-        """Return what each rule about the latest write of a history finds."""
+        """Check the latest write of a history, and return the findings by rule id.
+
+        A violation is dropped if the controller may have acted on a state that the history has already forgotten.
+        """
         findings = {rule.id: rule.holds(write, history) for rule in self.about(write.kind, write.actor, write.change)}
-        return {id_: found for id_, found in findings.items() if not (is_violated(found) and history.is_of_slow_pass(write))}
+        return {
+            rule_id: finding
+            for rule_id, finding in findings.items()
+            if not (is_violated(finding) and history.is_of_slow_pass(write))
+        }
 
     def check_event(self, event: str, cause: object, history: History) -> dict[str, Finding]:
-        """Return what each rule about another event finds, such as CONVERGED."""
+        """Check an event other than a write, such as CONVERGED, and return the findings by rule id."""
         return {rule.id: rule.holds(cause, history) for rule in self.rules if event in rule.kinds}
 
 

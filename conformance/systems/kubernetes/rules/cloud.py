@@ -1,4 +1,9 @@
-"""Rules about the cloud: load balancers, routes, instances and disks."""
+"""Rules about the controllers that manage cloud resources: load balancers, routes, instances and disks.
+
+No transaction spans both the API server and the cloud, so a crash or a stale read can leak a resource, or delete one that is in
+use. Most rules therefore compare API objects with the simulated cloud in `history.cloud`. A rule that is declared `@on(CLOUD)`
+is checked after each call that changes the cloud (see rule.py).
+"""
 
 from __future__ import annotations
 
@@ -70,8 +75,8 @@ def balancers_have_a_service(_cause: object, history: History) -> Finding:
     """While a load balancer exists, its Service has the finalizer that keeps it. Otherwise the load balancer leaks."""
     balancers = history.cloud.state.resources.balancers
     for balancer in balancers:
-        its_namespace, its_name = balancer.service.split("/")
-        if FINALIZER not in finalizers(history.objects.get("services", its_name, its_namespace)):
+        service_namespace, service_name = balancer.service.split("/")
+        if FINALIZER not in finalizers(history.objects.get("services", service_name, service_namespace)):
             return Violation(f"a Service {balancer.service} with the finalizer {FINALIZER}", "only its load balancer")
     return True if balancers else None
 
@@ -86,7 +91,7 @@ def services_have_their_balancer(history: History) -> Finding:
         if service["spec"].get("type") == "LoadBalancer" and "loadBalancerClass" not in service["spec"]:
             addresses = [ingress.get("ip", "") for ingress in items(service, "status", "loadBalancer", "ingress")]
             wanted.append((f"{namespace(service)}/{name(service)}", nodes, *addresses))
-    present = [(found.service, found.nodes, found.address) for found in history.cloud.state.resources.balancers]
+    present = [(balancer.service, balancer.nodes, balancer.address) for balancer in history.cloud.state.resources.balancers]
     are_distinct = len({address for *_, address in present}) == len(present)
     return expect(are_distinct and sorted(wanted) == present, f"the load balancers {sorted(wanted)}", present)
 
@@ -129,12 +134,12 @@ def nodes_with_instances_stay(write: Write, history: History) -> Finding:
     machine are collected."""
     if all(has(node, "Ready") for node in history.versions("nodes", uid(write.value))):
         return Violation("a node that is not ready", "Ready")
-    its_id = at(write.value, "spec", "providerID") or name(write.value)
+    instance_id = at(write.value, "spec", "providerID") or name(write.value)
     states = _recent(history, "instances")
     if UNINITIALIZED in taint_keys(write.old):
         states = states[:1]  # It is new, so a read from before its instance was created is no reason.
-    is_lost = any(all(its_id not in (found.provider_id, found.name) for found in instances) for instances in states)
-    return expect(is_lost, "a node without an instance", f"the instance {its_id}")
+    is_lost = any(all(instance_id not in (instance.provider_id, instance.name) for instance in instances) for instances in states)
+    return expect(is_lost, "a node without an instance", f"the instance {instance_id}")
 
 
 @on("nodes", by=CLOUD_NODES, when=DELETES, needs=REFERENCE, source=INSTANCES)
@@ -150,8 +155,10 @@ def nodes_get_the_facts_of_their_instance(write: Write, history: History) -> Fin
     if UNINITIALIZED not in taint_keys(write.old) - taint_keys(write.new):
         return None
     got = at(write.new, "spec", "providerID"), labels(write.new).get(ZONE, "")
-    instances = [found for instances in _recent(history, "instances") for found in instances if found.name == name(write.value)]
-    facts = {(found.provider_id, found.zone or got[1]) for found in instances}
+    instances = [
+        instance for instances in _recent(history, "instances") for instance in instances if instance.name == name(write.value)
+    ]
+    facts = {(instance.provider_id, instance.zone or got[1]) for instance in instances}
     return expect(got in facts, f"the ID and the zone of its instance, {sorted(facts)}", got)
 
 
@@ -177,7 +184,11 @@ def disks_have_one_node(write: Write, history: History) -> Finding:
     if at(write.new, "status", "attached") and (volume, node) not in history.cloud.state.resources.disks:
         return Violation(f"that the cloud has attached {volume} to node {node}", "no such disk")
     modes = items(history.objects.get("persistentvolumes", volume), "spec", "accessModes")
-    nodes = [its_node for its, its_node in map(_disk_of, history.objects.all("volumeattachments")) if its == volume]
+    nodes = [
+        other_node
+        for other_volume, other_node in map(_disk_of, history.objects.all("volumeattachments"))
+        if other_volume == volume
+    ]
     return expect(len(nodes) == 1 or any(mode.endswith("Many") for mode in modes), f"one node for {volume}", nodes)
 
 
@@ -197,7 +208,8 @@ def disks_in_use_stay_attached(call: Any, history: History) -> Finding:
         return Violation(f"that no pod on node {call.node} uses {call.volume}", "one")
     nodes = [state.get("nodes", call.node) for state in history.recent("nodes")]
     has_unmounted = any(node is None or has(node, "Ready") or OUT_OF_SERVICE in taint_keys(node) for node in nodes)
-    unused_s = history.now - max((write.time for n, write in enumerate(history.writes) if is_used(history.state(n))), default=0)
+    last_used = max((write.time for number, write in enumerate(history.writes) if is_used(history.state(number))), default=0)
+    unused_s = history.now - last_used
     return expect(
         has_unmounted or unused_s >= UNMOUNT_S, f"{UNMOUNT_S} s to unmount {call.volume}", f"{unused_s:.0f} s", nodes[0]
     )
@@ -207,5 +219,5 @@ def disks_in_use_stay_attached(call: Any, history: History) -> Finding:
 def attached_disks_have_an_attachment(_cause: object, history: History) -> Finding:
     """While the cloud has a disk attached, its VolumeAttachment exists. That of another instance stays there. Otherwise no
     other node can use the disk."""
-    left = {*history.cloud.state.resources.disks} - {*map(_disk_of, history.objects.all("volumeattachments"))}
-    return expect(left == {FOREIGN_DISK}, f"only the disk {FOREIGN_DISK} without a VolumeAttachment", sorted(left))
+    unaccounted = {*history.cloud.state.resources.disks} - {*map(_disk_of, history.objects.all("volumeattachments"))}
+    return expect(unaccounted == {FOREIGN_DISK}, f"only the disk {FOREIGN_DISK} without a VolumeAttachment", sorted(unaccounted))

@@ -1,4 +1,9 @@
-"""Rules that every controller keeps, whatever it reconciles."""
+"""Rules of good conduct for any controller, whatever it reconciles.
+
+A controller should guard its writes with a UID or resourceVersion, leave alone what belongs to others, own the pods that it
+creates, and keep its informer cache equal to the store. To test the second, scripts (scripted/) plant decoys: objects with the
+BYSTANDER annotation, and finalizers, labels, taints and owners with the FOREIGN prefix.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +31,7 @@ MANAGER = "kube-controller-manager"
 BYSTANDER = {"annotations": {"example.com/bystander": "yes"}}
 """Metadata of an object that resembles those of a controller, but that it must leave alone."""
 FOREIGN = "example.com/"
-"""The beginning of finalizers, keys and API groups that no controller knows."""
+"""The prefix of finalizers, keys and API groups that no controller knows."""
 
 
 def _is_of_controller(write: Write) -> bool:
@@ -46,9 +51,11 @@ def writes_are_conditional(write: Write, _history: History) -> Finding:
         return None
     body = write.body
     given = body.get("preconditions" if request.method == "DELETE" else "metadata", {})
-    replaces_list = (
-        _has_list(body) if "/merge-patch" in request.headers["content-type"] else at(body, "spec", "taints") is not None
-    )
+    if "/merge-patch" in request.headers["content-type"]:
+        replaces_list = _has_list(body)
+    else:
+        # A strategic merge patch merges most lists by key, but replaces the taints as a whole.
+        replaces_list = at(body, "spec", "taints") is not None
     wanted = "resourceVersion" if request.method == "PUT" or replaces_list else "uid"
     return expect(wanted in given, f"a {wanted} in the request", "none")
 
@@ -88,7 +95,7 @@ def workloads_keep_to_their_pods(write: Write, history: History) -> Finding:
 
 
 def _entries(pod: Object) -> list[tuple[str, Any]]:
-    """Return the indexes of a cache that must have a pod, each with the value."""
+    """Return the (index, key) pairs under which an informer cache must list a pod."""
     return [
         ("by_namespace", namespace(pod)),
         ("by_node", node_of(pod)),
@@ -110,7 +117,9 @@ def caches_equal_the_store(history: History) -> Finding:
 
     cache = history.views[MANAGER]
     pods = history.objects.all("pods")
-    for index, value in {entry: None for write in history.writes if write.kind == "pods" for entry in _entries(write.value)}:
+    # Entries that a pod has had at any time are checked, to find those that the cache has failed to remove.
+    entries = dict.fromkeys(entry for write in history.writes if write.kind == "pods" for entry in _entries(write.value))
+    for index, value in entries:
         stored = _versions([pod for pod in pods if (index, value) in _entries(pod)])
         if (cached := _versions(cache.select(requests.PODS, getattr(view, index), value))) != stored:
             return Violation(f"the versions {stored} {index} {value}", cached)

@@ -1,4 +1,10 @@
-"""Rules about kubelets: which containers run on a machine, and what is reported about them."""
+"""Rules about kubelets: the pod lifecycle, and whether a pod's status tells the truth about its containers.
+
+The control plane trusts that status. For example, it replaces a pod as soon as the kubelet reports it terminated. So most rules
+compare a write of a kubelet with the containers that really run on its simulated machine (`history.machines`). They run only in
+scripts (scripted/scripts/kubelets.py), where the name of an image, such as "hangs" or "unready", selects how a container
+behaves.
+"""
 
 from __future__ import annotations
 
@@ -34,13 +40,13 @@ on_report = partial(on, "pods", by=KUBELET, needs=(MACHINES, SCRIPT), source=LIF
 
 def _running(history: History, pod: Object) -> set[str]:
     """Return the names of the containers of a pod that run on its machine."""
-    known = history.machines[node_of(pod)].pods.get(uid(pod))
-    containers = known.containers if known else ()
+    on_machine = history.machines[node_of(pod)].pods.get(uid(pod))
+    containers = on_machine.containers if on_machine else ()
     return {container.name for container in containers if container.run and container.run.ends > history.now}
 
 
 def _with_containers(history: History) -> list[Object]:
-    """Return the last state of each pod of which a container runs, even if the pod is gone."""
+    """Return the last version of each pod that has a running container, even if the pod is deleted from the API."""
     pods = {uid(write.value): write.value for write in history.writes if write.kind == "pods"}
     return [pod for pod in pods.values() if node_of(pod) in history.machines and _running(history, pod)]
 
@@ -90,7 +96,10 @@ def containers_start_in_order(write: Write, history: History) -> Finding:
     running = _running(history, pod)
     for number, (init, status) in enumerate(zip(inits, statuses, strict=True)):
         has_run = _exit_code(status) is not None or _exit_code(status, "lastState") is not None
-        is_passed = status["started"] or (has_run and init["image"] != "hangs") if is_sidecar(init) else _exit_code(status) == 0
+        if is_sidecar(init):
+            is_passed = status["started"] or (has_run and init["image"] != "hangs")
+        else:
+            is_passed = _exit_code(status) == 0
         early = running & {later["name"] for later in (*inits[number + 1 :], *pod["spec"]["containers"])}
         if early and not is_passed:
             return Violation(f"no container before {init['name']} has passed", sorted(early))
@@ -104,8 +113,10 @@ def restarts_follow_the_policy(write: Write, _history: History) -> Finding:
     pod = write.value
     policy = pod["spec"]["restartPolicy"]
     sidecars = [init["name"] for init in items(pod, "spec", "initContainers") if is_sidecar(init)]
+    # These are the containers that may restart only after a failure, or never.
     limited = [status for status in items(pod, "status", "initContainerStatuses") if status["name"] not in sidecars]
-    limited += items(pod, "status", "containerStatuses") if policy != "Always" else []
+    if policy != "Always":
+        limited += items(pod, "status", "containerStatuses")
     codes = {status["name"]: _exit_code(status, "lastState") for status in limited if status["restartCount"]}
     is_allowed = policy != "Never" and all(codes.values())
     return expect(is_allowed, f"the restarts of the policy {policy}", f"some after the exit codes {codes}") if codes else None
@@ -143,12 +154,15 @@ def pods_end_for_a_reason(write: Write, history: History) -> Finding:
     expected = f"the phase that the exit codes {codes} have under the policy {policy}"
     if phase == "Succeeded":
         return expect(all(code == 0 for code in codes) and (policy != "Always" or is_deleted(pod)), expected, phase)
+    # The phase is Failed. That needs a deletion, a missed deadline, or a container that has failed by itself.
     has_failure = any(map(_exit_code, items(pod, "status", "initContainerStatuses"))) or any(codes)
     is_killed = any(status["image"] == "app" and _exit_code(status) for status in pod["status"]["containerStatuses"])
-    ends = [at(status, "state", "terminated", "finishedAt") for status in pod["status"]["containerStatuses"]]
-    was_punctual = policy != "Always" and not has_failure and all(end and not is_overdue(pod, seconds(end)) for end in ends)
-    is_late = is_overdue(pod, history.now) and not was_punctual
-    return expect(is_deleted(pod) or is_late or (policy == "Never" and has_failure and not is_killed), expected, phase)
+    finish_times = [at(status, "state", "terminated", "finishedAt") for status in pod["status"]["containerStatuses"]]
+    succeeded_in_time = (
+        policy != "Always" and not has_failure and all(end and not is_overdue(pod, seconds(end)) for end in finish_times)
+    )
+    missed_deadline = is_overdue(pod, history.now) and not succeeded_in_time
+    return expect(is_deleted(pod) or missed_deadline or (policy == "Never" and has_failure and not is_killed), expected, phase)
 
 
 def is_overdue(pod: Object, now: float) -> bool:

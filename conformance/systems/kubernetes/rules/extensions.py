@@ -1,6 +1,8 @@
-"""Rules that the API server obeys the webhooks of scripted/scripts/extensions.py.
+"""Rules about the API server's extension points: mutating admission, conversion webhooks and custom resources.
 
-The custom kind Widget has its size in `spec.size` in version v1, which is stored, and in `spec.length` in version v2.
+The rules know what the webhooks of scripted/scripts/extensions.py do, and check that stored and served objects show those
+effects. So they run only in these scripts. Their custom kind Widget has its size in `spec.size` in the storage version v1, and
+in `spec.length` in v2.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ on_extension = partial(on, needs=SCRIPT, source="tasks/extend-kubernetes/custom-
 
 
 def shorten_size(size: int) -> int:
-    """Return what the webhook `shorten` makes of a size."""
+    """Return the size that the mutating webhook `shorten` writes in place of `size`."""
     return size // 2 if size > 5 else size
 
 

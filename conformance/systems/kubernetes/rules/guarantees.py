@@ -1,6 +1,10 @@
-"""The one id of each guarantee that has several, and its aliases. Each command prints the id that it always has, and accepts all.
+"""The table of aliases for guarantees that several commands check under different ids.
 
-The id is that of the specification, or else that of the rule. docs/reference/properties.md lists all guarantees.
+For example, "a pod is bound only once" is both `bound_once` and `bind_once`. Ids appear in users' files, so they cannot be
+renamed. Each command prints its own id, and uses `translate_id` to accept all the others.
+
+The canonical id, the key in ALIASES, is that of the specification in models/, or else that of the rule.
+docs/reference/properties.md lists all guarantees.
 """
 
 from __future__ import annotations
@@ -58,10 +62,10 @@ _IDS = {name: (id_, *aliases) for id_, aliases in ALIASES.items() for name in (i
 
 
 def find_ids(name: str) -> tuple[str, ...]:
-    """Return the id of a guarantee, and then its aliases, by any of them."""
+    """Return the canonical id of a guarantee followed by its aliases, given any of them."""
     return _IDS.get(name, (name,))
 
 
 def translate_id(name: str, own: Container[str]) -> str:
-    """Return the name that a guarantee has among the `own` ones of a command. One that it lacks stays as it is."""
+    """Return the id under which a command knows a guarantee, given the command's `own` ids. An unknown name is unchanged."""
     return next((other for other in (name, *find_ids(name)) if other in own), name)
