@@ -1,4 +1,9 @@
-"""The file that a recording is written to. It keeps its previous content until the first line of the new recording."""
+"""Opens the output file of a recording in a way that loses no data.
+
+The file is opened early, so that a bad path is reported before any work is done. It is truncated only at the first write, so a
+recording that fails to start leaves the previous one intact. Writes are unbuffered, so a recording that is killed keeps every
+line up to that point.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +30,7 @@ def open_output(path: str) -> FileIO:
 
 
 def open_named(option: str, path: str) -> FileIO:
-    """Open the file that an option names. Raises InvalidInput."""
+    """Open the output file that a command-line option names. Raises InvalidInput."""
     try:
         return open_output(path)
     except CannotBeWritten as error:

@@ -1,1 +1,11 @@
-"""A real etcd on loopback: its processes, and a client of its gRPC API."""
+"""`kubeproof record etcd`: runs a workload against a real etcd and records every request and response.
+
+command.py is the entry point, and chooses one of three recorders:
+
+- record.py runs random requests (traffic.py) on a new local cluster, and injects faults.
+- scenarios.py reproduces known bugs of etcd with fixed requests.
+- shared.py records a store that is already running, to which endpoint.py connects.
+
+server.py manages the etcd processes on loopback, and client.py is the gRPC client. differential.py compares a live etcd with
+the reference store, also on the random watch requests of watches.py.
+"""

@@ -1,4 +1,9 @@
-"""`kubeproof record etcd`: writes a Run, recorded answers or a scenario to a file."""
+"""The entry point of `kubeproof record etcd`: validates the options, picks a recorder and summarizes its result.
+
+The command records one of three things: the trace of concurrent clients under faults (a Run file), the responses to one
+sequential client (`--format etcd-answers`), or the reproduction of a known bug (`--scenario`). Failures of etcd, the connection
+or the output file all become CannotBeRecorded, which the command line prints as one line.
+"""
 
 from __future__ import annotations
 
@@ -19,14 +24,14 @@ class CannotBeRecorded(Exception):
 
 
 class Recorded(NamedTuple):
-    """A summary for people. A scenario is not as expected if the defect does not show."""
+    """The summary that the command prints. `as_expected` is false if a scenario did not reproduce its bug."""
 
     text: str
     as_expected: bool = True
 
 
 def record(binary: str | None, plan: Plan, format_: str, scenario: str | None, out: str) -> Recorded:
-    """Write a Run, answers or a scenario to the file `out` (output.py). Raises CannotBeRecorded."""
+    """Start a local etcd and record it to the file `out`. Raises CannotBeRecorded."""
     etcd = find(binary)
     if etcd is None:
         raise CannotBeRecorded(f"{binary}: no such executable" if binary else NOT_INSTALLED)
@@ -68,5 +73,8 @@ def _record_scenario(etcd: str, name: str, file: BinaryIO) -> Recorded:
     scenario = SCENARIOS.get(name)
     if scenario is None:
         raise CannotBeRecorded(f"--scenario: expected one of {', '.join(SCENARIOS)}, got {name}")
-    shows = scenario.record(name, etcd, file)
-    return Recorded(f"etcd {version_of(etcd)}, {name} ({scenario.about}): {'reproduced' if shows else 'not reproduced'}", shows)
+    is_reproduced = scenario.record(name, etcd, file)
+    return Recorded(
+        f"etcd {version_of(etcd)}, {name} ({scenario.about}): {'reproduced' if is_reproduced else 'not reproduced'}",
+        is_reproduced,
+    )

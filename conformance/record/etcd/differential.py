@@ -1,9 +1,15 @@
-"""Compares a real etcd with impl/store: all answers to the same requests, and all events on one watch stream.
+"""Differential testing of a live etcd against the reference store (impl/store).
 
-Some requests race with the events on the stream, so that etcd does not determine the result. Such a request waits. Before a
-compaction (previous values are read when an event is sent) and before a request on the stream, all events must have arrived.
-One request after a watch of the past was created, all watches must be synced. In between events may be a step late, and a watch
-that catches up may get a write together with earlier events.
+Both get the same requests, one at a time. Every response must be equal, and so must all events on one watch stream.
+
+Watch events are asynchronous, so some requests would race with them and have no deterministic result. The comparison avoids
+that by waiting:
+
+- All events must have arrived before a request on the stream, and before a compaction, because etcd reads an event's previous
+  value only when it sends the event.
+- One request after a watch from a past revision was created, all watches must be synced.
+
+Otherwise events may be one request late, and a watch that is catching up may receive a write together with earlier events.
 """
 
 from __future__ import annotations
@@ -35,11 +41,14 @@ _ON_STREAM = {CREATE: (recorded.Create, "create_request"), CANCEL: (recorded.Can
 
 
 class Differs(Exception):
-    """An answer or an event differs from the reference's."""
+    """A response or an event of etcd differs from that of the reference."""
 
 
 class Differential:
-    """A new member, compared with a new reference. `died`: both have panicked. `arrived`: the equal responses on the stream."""
+    """Compares a fresh etcd member with a fresh reference store.
+
+    `died` is set when both have panicked. `arrived` collects the watch responses on which they agreed.
+    """
 
     def __init__(self, member: Member, client: Client, stream: Stream, replay: Replay) -> None:
         self.died = False
@@ -52,27 +61,27 @@ class Differential:
         self._step = Step(0, 0, "")
 
     def take(self, op: str, req: JSON) -> JSON:
-        """Send the next request, on the stream or not. Returns its answer, if it has one. Raises Differs, Failed."""
+        """Send the next request to both, and return etcd's response ({} for a watch request). Raises Differs, Failed."""
         on_stream = op in (CREATE, CANCEL, PROGRESS)
-        waits = on_stream or op == "Compact"
-        if waits:
+        must_wait = on_stream or op == "Compact"
+        if must_wait:
             self._settle()
         was_catching_up = self._watched.is_catching_up(self._step.number)
         self._step = Step(self._step.number + 1, 0, f"request {self._step.number} ({op} {req})")
-        answer = self._ask_on_stream(op, req) if on_stream else self._ask(op, req)
+        response = self._ask_on_stream(op, req) if on_stream else self._ask(op, req)
         if not self.died:
-            self._receive(self._step.number + waits)
+            self._receive(self._step.number + 1 if must_wait else self._step.number)
             if was_catching_up:
                 self._settle()
             self._watched.end()
-        return answer
+        return response
 
     def finish(self) -> None:
         """Wait until everything has arrived, and check that nothing else does. Raises Differs, Failed."""
         self._settle()
-        answer = self._stream.receive(0.2)
-        if answer is not None:
-            self._compare(answer)
+        response = self._stream.receive(0.2)
+        if response is not None:
+            self._compare(response)
 
     # requests
 
@@ -82,13 +91,14 @@ class Differential:
         self.died = self._replay.died or self._panics()
         if self.died and not self._member.ends(DIES_S):
             raise Differs(f"{self._step.where}: the reference panics, etcd does not")
+        # A member that has panicked cannot respond, so UNAVAILABLE is then no difference.
         if difference is not None and not (self.died and line.get("err", {}).get("code") == UNAVAILABLE):
             raise Differs(f"{self._step.where}: {difference.field}: etcd {difference.seen}, ours {difference.expected}: {line}")
         resp: JSON = line.get("resp", {})
         return resp
 
     def _panics(self) -> bool:
-        """Whether the reference panics when it sends events."""
+        """Let the reference send the events of this step, and return whether it panicked."""
         with suppress(StorePanic):
             self._watched.begin(self._step)
             return False
@@ -109,13 +119,13 @@ class Differential:
     # responses on the stream
 
     def _receive(self, before: int) -> None:
-        """Take the responses that have arrived, and wait for those of the steps before this number."""
+        """Compare the watch responses that have arrived, and wait for those of all steps whose number is below `before`."""
         deadline = time.monotonic() + ARRIVES_S
         while True:
             missing = self._watched.missing(before)
-            answer = self._stream.receive(ARRIVES_S if missing else 0)
-            if answer is not None:
-                self._compare(answer)
+            response = self._stream.receive(ARRIVES_S if missing else 0)
+            if response is not None:
+                self._compare(response)
             elif missing is None:
                 return
             elif time.monotonic() > deadline:
@@ -123,12 +133,12 @@ class Differential:
                     f"{missing.step.where}: {missing.difference.field}: etcd nothing, ours {missing.difference.expected}"
                 )
 
-    def _compare(self, answer: JSON) -> None:
-        response = watch_response_of(msgspec.convert(answer, recorded.WatchResponse))
-        found = self._watched.take(self._step, response, "got")
-        if found is not None:
-            field, expected, seen = found.difference
-            raise Differs(f"{found.step.where}: {field}: etcd {seen}, ours {expected}")
+    def _compare(self, message: JSON) -> None:
+        response = watch_response_of(msgspec.convert(message, recorded.WatchResponse))
+        mismatch = self._watched.take(self._step, response, "got")
+        if mismatch is not None:
+            field, expected, actual = mismatch.difference
+            raise Differs(f"{mismatch.step.where}: {field}: etcd {actual}, ours {expected}")
         self.arrived.append(response)
 
     def _settle(self) -> None:

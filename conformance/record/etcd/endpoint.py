@@ -1,4 +1,8 @@
-"""How to reach a store that is already running, with the options of etcdctl."""
+"""Connects to an etcd endpoint that is already running, with the TLS and user options of etcdctl.
+
+This handles `--endpoint`, `--cacert`, `--cert`, `--key` and `--user`. The URL and the PEM files are validated first, because
+gRPC would report any mistake in them only as a failure to connect.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +31,7 @@ class Security:
 
 
 def connect(url: str, security: Security, limit_s: float) -> Client:
-    """Make a client for a URL. HOST:PORT has TLS if a certificate is given. Raises NotReachable."""
+    """Create a client for a URL. A bare HOST:PORT uses TLS if a certificate is given. Raises NotReachable."""
     has_files = bool(security.cacert or security.cert or security.key)
     if "@" in url:  # the URL is printed and recorded
         raise NotReachable("--endpoint: expected a URL without a user; name the user with --user")
@@ -47,7 +51,7 @@ def _tls(security: Security) -> Tls:
     if bool(security.cert) != bool(security.key):
         raise NotReachable("expected both --cert and --key, or neither")
     tls = Tls(_content("--cacert", security.cacert), _content("--key", security.key), _content("--cert", security.cert))
-    # Of a wrong file gRPC says only that it cannot connect.
+    # The context only validates the files: given a wrong one, gRPC would just say that it cannot connect.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
         problem = f"--cacert: {security.cacert}: expected certificates in PEM"

@@ -1,6 +1,11 @@
-"""Records the requests and answers of clients while members are killed and paused: as a Run, or as recorded answers.
+"""Records a Jepsen-style test of a local etcd cluster: concurrent clients and watchers, while faults are injected.
 
-docs/recording-etcd.md describes the actions of the Run.
+`record_run` starts a thread for each client and watcher. Meanwhile the main thread kills, restarts and pauses members, and
+transfers leadership. All of it goes into one trace, which `kubeproof check` verifies against etcd's guarantees.
+docs/recording-etcd.md describes its events.
+
+`record_answers` is the sequential variant, with one client, one member and no faults. Its responses can be compared field by
+field with those of the reference store.
 """
 
 from __future__ import annotations
@@ -25,7 +30,7 @@ from kubeproof.conformance.systems.etcd.recording import UNAVAILABLE, outcome
 from kubeproof.impl.etcd.requests import MoveLeaderRequest
 
 CLIENT_S = 2.0
-"""The time that a client waits for an answer."""
+"""How long a client waits for a response."""
 IDLE_S = 0.2
 """The time that a watcher waits before it requests progress."""
 RETRY_S = 0.05
@@ -74,13 +79,13 @@ def record_run(binary: str, plan: Plan, file: BinaryIO) -> tuple[str, Mapping[st
         ]
         with ThreadPoolExecutor(plan.clients + len(watchers)) as threads:
             try:
-                watching = [threads.submit(watcher.run) for watcher in watchers]
-                asking = [threads.submit(_client, cluster, plan, number, log, stop) for number in range(plan.clients)]
-                _inject(cluster, plan, log, lambda: _all_done(asking))
+                watcher_threads = [threads.submit(watcher.run) for watcher in watchers]
+                client_threads = [threads.submit(_client, cluster, plan, number, log, stop) for number in range(plan.clients)]
+                _inject(cluster, plan, log, lambda: _all_done(client_threads))
                 _catch_up(cluster, watchers)
             finally:
                 stop.set()
-        _all_done(watching)
+        _all_done(watcher_threads)
         return cluster.version, log.counts
 
 
@@ -96,34 +101,39 @@ def _all_done(threads: list[Future[None]]) -> bool:
 
 
 def _client(cluster: Cluster, plan: Plan, number: int, log: Log, stop: Flag) -> None:
-    """Send one request after the other, to one member until it does not answer."""
+    """Send this client's requests sequentially, and fail over to the next member whenever one does not respond."""
     actor = f"client-{number}"
-    place = number
+    position = number
     traffic = Traffic(plan.seed, number)
-    count = plan.operations // plan.clients + (number < plan.operations % plan.clients)
+    count, remainder = divmod(plan.operations, plan.clients)
+    if number < remainder:
+        count += 1
     with ExitStack() as closing:
         clients = [closing.enter_context(member.client(CLIENT_S)) for member in cluster.members]
         has_responded = False
         for _ in range(count):
             op, req = traffic.next()
-            while not (has_responded or _responds(clients[place % plan.members])):
-                place += 1
+            while not (has_responded or _responds(clients[position % plan.members])):
+                position += 1
                 if stop.wait(RETRY_S):
                     return
-            member = place % plan.members
+            member = position % plan.members
             log.write("invoke", actor, member=cluster.members[member].name, op=op, req=req)
-            heard = outcome(clients[member].ask(op, req))
-            log.write("return", actor, **heard)
-            traffic.learn(heard.get("resp", {}))
-            has_responded = "unknown" not in heard
+            result = outcome(clients[member].ask(op, req))
+            log.write("return", actor, **result)
+            traffic.learn(result.get("resp", {}))
+            has_responded = "unknown" not in result
             if not has_responded:
-                place += 1
+                position += 1
             if stop.is_set():
                 return
 
 
 def _responds(client: Client) -> bool:
-    """Requests to a member that is down would all be recorded with an unknown outcome, which makes a Run hard to check."""
+    """Probe a member without recording it.
+
+    Requests to a member that is down would all be recorded with an unknown outcome, which makes a trace hard to check.
+    """
     try:
         client.status()
     except Failed:
@@ -135,9 +145,9 @@ def _responds(client: Client) -> bool:
 
 
 class Watcher:
-    """Watches all keys on one member. When the watch ends, a new one begins after the last change received.
+    """Watches all keys on one member. When the watch breaks, it resumes after the last event received.
 
-    It belongs to the client with its number, or to none if there are more members than clients.
+    It belongs to the client with the same number, or to none if there are more members than clients.
     """
 
     def __init__(self, number: int, member: Member, log: Log, stop: Flag) -> None:
@@ -183,6 +193,7 @@ def _catch_up(cluster: Cluster, watchers: list[Watcher]) -> None:
         raise EtcdFailed(f"no last revision: {line['err']['msg']}")
     last = line["resp"]["header"]["revision"]
     deadline = time.monotonic() + CATCH_UP_S
+    # Revision 1 is the empty store, which has no event to wait for.
     while any(watcher.next_revision <= last for watcher in watchers) and last > 1:
         if time.monotonic() > deadline:
             break  # the Run shows how far each has come
@@ -193,7 +204,7 @@ def _catch_up(cluster: Cluster, watchers: list[Watcher]) -> None:
 
 
 def _inject(cluster: Cluster, plan: Plan, log: Log, done: Callable[[], bool]) -> None:
-    """Inject faults, one after the other, until the clients have finished. Raises EtcdFailed if a member ends by itself."""
+    """Inject one fault at a time until the clients have finished. Raises EtcdFailed if a member exits by itself."""
     random = Random(plan.seed)
     pause_until = time.monotonic() + random.uniform(0.2, 0.8)
     while not done():
@@ -208,7 +219,7 @@ def _inject(cluster: Cluster, plan: Plan, log: Log, done: Callable[[], bool]) ->
 
 
 def _kill(cluster: Cluster, random: Random, log: Log) -> None:
-    """SIGKILL, then start again."""
+    """Kill a random member with SIGKILL, and start it again."""
     member = random.choice(cluster.members)
     member.kill()
     log.write("crash", member.name)
@@ -216,7 +227,7 @@ def _kill(cluster: Cluster, random: Random, log: Log) -> None:
 
 
 def _restart(cluster: Cluster, random: Random, log: Log) -> None:
-    """SIGTERM, then start again."""
+    """Stop a random member with SIGTERM, and start it again."""
     member = random.choice(cluster.members)
     member.stop()
     log.write("stop", member.name)
@@ -231,7 +242,7 @@ def _start(member: Member, random: Random, log: Log) -> None:
 
 
 def _pause(cluster: Cluster, random: Random, log: Log) -> None:
-    """SIGSTOP, often for longer than an election takes; then SIGCONT."""
+    """Pause a random member with SIGSTOP, often for longer than an election takes, and resume it."""
     member = random.choice(cluster.members)
     member.pause()
     log.write("pause", member.name)
@@ -247,10 +258,10 @@ def _move_leader(cluster: Cluster, random: Random, log: Log) -> None:
     others = [member for member in cluster.members if member is not leader]
     if leader is None or not others:
         return
-    other = random.choice(others)
-    with suppress(Failed), other.client() as there, leader.client() as client:
-        client.call(MoveLeaderRequest(there.status().member))
-        log.write("move_leader", leader.name, to=other.name)
+    successor = random.choice(others)
+    with suppress(Failed), successor.client() as successor_client, leader.client() as client:
+        client.call(MoveLeaderRequest(successor_client.status().member))
+        log.write("move_leader", leader.name, to=successor.name)
 
 
 FAULTS: dict[str, Callable[[Cluster, Random, Log], None]] = {
@@ -261,11 +272,11 @@ FAULTS: dict[str, Callable[[Cluster, Random, Log], None]] = {
 }
 
 
-# ---- recorded answers
+# ---- recorded responses
 
 
 def record_answers(binary: str, plan: Plan, file: BinaryIO) -> str:
-    """Write the requests of one client to one member, with the answers. Returns the server's version. Raises EtcdFailed."""
+    """Record one client's requests to one member, with the responses. Return the server's version. Raises EtcdFailed."""
     with running(binary) as cluster, cluster.members[0].client() as client:
         meta = {"server": cluster.version, "seed": plan.seed, "operations": plan.operations}
         _write_line(file, {"meta": meta})

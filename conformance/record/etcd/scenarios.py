@@ -1,8 +1,11 @@
-"""Findings in etcd (docs/findings): for each, a few requests to a new server on loopback that show whether it has the bug.
+"""Minimal reproductions of the bugs found in etcd (docs/findings), for `kubeproof record etcd --scenario NAME`.
 
-The answers, and whether the server panics and serves again after a restart on the same data, are recorded as a case, which
-`kubeproof check` compares with impl/store (docs/recorded-answers.md). Scenarios with watches or three members are recorded as a
-Run.
+Each scenario sends a few fixed requests to a fresh etcd on loopback, and reports whether that binary has the bug. `SCENARIOS`,
+at the end, lists them.
+
+Most are recorded as a "case": one JSON line with the responses, whether the server panicked, and whether it serves again after
+a restart on the same data. `kubeproof check` compares a case with impl/store (docs/recorded-answers.md). Scenarios with watches
+or three members are recorded as a Run.
 """
 
 from __future__ import annotations
@@ -31,22 +34,24 @@ DIES_AGAIN = "dies again"
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """A finding. `seen_in` are the release lines whose last releases have it (3.4.23, 3.5.33, 3.6.14, 3.7.4)."""
+    """The reproduction of one bug. `seen_in` has the release lines whose latest releases (3.4.23, 3.5.33, 3.6.14, 3.7.4) have
+    it.
+    """
 
     about: str
     seen_in: frozenset[Version]
     record: Callable[[str, str, BinaryIO], bool]
-    """Records the scenario of this name with this binary to this file. Returns whether the bug shows. Raises EtcdFailed."""
+    """Takes the scenario's name, the binary and the output file. Returns whether the bug was reproduced. Raises EtcdFailed."""
 
 
-# ---- requests and answers
+# ---- requests and responses
 
 
-def _case(steps: tuple[Asked, ...], shows: Callable[[JSON], bool]) -> Callable[[str, str, BinaryIO], bool]:
+def _case(steps: tuple[Asked, ...], is_reproduced: Callable[[JSON], bool]) -> Callable[[str, str, BinaryIO], bool]:
     def record(name: str, binary: str, file: BinaryIO) -> bool:
         case = run_case(name, binary, steps)
         file.write(json.dumps(case).encode() + b"\n")
-        return shows(case)
+        return is_reproduced(case)
 
     return record
 
@@ -66,18 +71,19 @@ def run_case(name: str, binary: str, steps: tuple[Asked, ...]) -> JSON:
 
 
 def _death(member: Member) -> JSON:
+    """Restart a member that has crashed, and return the fields of a case that describe its panic and recovery."""
     if not member.ends(DIE_S):
         raise EtcdFailed(f"{member.name} does not respond, but has not exited")
-    died: JSON = {"server_died": True, "panic": member.last_words()}
+    crash: JSON = {"server_died": True, "panic": member.last_words()}
     member.start()
     deadline = time.monotonic() + START_S
     while member.runs and time.monotonic() < deadline:
         with member.client() as client:
-            answer = client.ask("Range", EVERY_KEY)
-            if "resp" in answer:
-                return died | {"after_restart_on_same_data": SERVES, "full_range_after_restart": answer["resp"]}
+            exchange = client.ask("Range", EVERY_KEY)
+            if "resp" in exchange:
+                return crash | {"after_restart_on_same_data": SERVES, "full_range_after_restart": exchange["resp"]}
         time.sleep(0.05)
-    return died | {"after_restart_on_same_data": DIES_AGAIN}
+    return crash | {"after_restart_on_same_data": DIES_AGAIN}
 
 
 def _put(key: str, value: str) -> Asked:
@@ -136,8 +142,10 @@ def members_differ(name: str, binary: str, file: BinaryIO) -> bool:
         for op, req in (_put("a", "1"), _put("a", "2"), ("Compact", {"revision": 3}), write_and_read_the_past):
             recorder.ask(clients[0], 0, op, req)
         time.sleep(IN_STEP_S)
-        local = [recorder.ask(client, place, "Range", {"key": "b", "serializable": True}) for place, client in enumerate(clients)]
-    return len({json.dumps(line.get("resp", {}).get("kvs"), sort_keys=True) for line in local}) > 1
+        local_reads = [
+            recorder.ask(client, index, "Range", {"key": "b", "serializable": True}) for index, client in enumerate(clients)
+        ]
+    return len({json.dumps(line.get("resp", {}).get("kvs"), sort_keys=True) for line in local_reads}) > 1
 
 
 class _Recorder:
@@ -152,9 +160,9 @@ class _Recorder:
     def write(self, action: str, actor: str, **args: Any) -> None:
         self._writer.write(Event(action=action, actor=actor, args=args or None))
 
-    def ask(self, client: Client, place: int, op: str, req: JSON) -> JSON:
-        """Send a client's request to a member. Returns the request with its answer."""
-        self.write("invoke", "client-0", member=f"m{place + 1}", op=op, req=req)
+    def ask(self, client: Client, index: int, op: str, req: JSON) -> JSON:
+        """Send a request to the member with the given index, record it, and return it together with its response."""
+        self.write("invoke", "client-0", member=f"m{index + 1}", op=op, req=req)
         line = client.ask(op, req)
         self.write("return", "client-0", **outcome(line))
         return line
@@ -166,7 +174,7 @@ class _Recorder:
 def silent_progress(name: str, binary: str, file: BinaryIO) -> bool:
     """Request progress on a stream with a synced watch and one that a compaction has canceled.
 
-    Returns whether there is no answer until the client cancels the canceled watch.
+    Return whether there is no response until the client also cancels the canceled watch.
     """
     with running(binary) as cluster, cluster.members[0].client() as client:
         recorder = _Recorder(name, cluster, file)
@@ -177,7 +185,7 @@ def silent_progress(name: str, binary: str, file: BinaryIO) -> bool:
             watch.does({"create_request": {"key": "a"}})
             before = watch.does({"progress_request": {}})
             canceled = watch.does({"create_request": {"key": "a", "start_revision": 1}})
-            dead = next((each.get("watch_id", 0) for each in canceled if each.get("canceled")), None)
+            dead = next((response.get("watch_id", 0) for response in canceled if response.get("canceled")), None)
             while_dead = watch.does({"progress_request": {}})
             watch.does({"cancel_request": {"watch_id": dead}})
             after = watch.does({"progress_request": {}})
@@ -187,20 +195,21 @@ def silent_progress(name: str, binary: str, file: BinaryIO) -> bool:
 
 
 class _Watch:
-    """A stream: `does` sends a request and returns all responses that it causes."""
+    """A watch stream whose requests and responses are recorded."""
 
     def __init__(self, stream: Stream, recorder: _Recorder) -> None:
         self._stream = stream
         self._recorder = recorder
 
     def does(self, req: JSON) -> list[JSON]:
+        """Send a request, and return all responses that it causes."""
         self._recorder.write("watch_request", "watcher-m1", member="m1", req=req)
         self._stream.send(req)
-        answers = []
-        while (answer := self._stream.receive(IN_STEP_S)) is not None:
-            answers.append(answer)
-            self._recorder.write("watch_response", "watcher-m1", resp=answers[-1])
-        return answers
+        responses = []
+        while (response := self._stream.receive(IN_STEP_S)) is not None:
+            responses.append(response)
+            self._recorder.write("watch_response", "watcher-m1", resp=responses[-1])
+        return responses
 
 
 # ---- all scenarios

@@ -1,7 +1,10 @@
-"""etcd processes on loopback, with data in a temporary folder: started, killed, paused, and always stopped in the end.
+"""Runs a throwaway cluster of real etcd processes on loopback, for recordings and tests.
 
-They run without the caller's ETCD_* variables. Each of these is an option of the server, and ETCD_CONFIG_FILE replaces all the
-others, so the server would run on the caller's own data.
+`running` starts the members on free ports, with their data in a temporary folder, and always removes both afterwards. Each
+`Member` can be killed, stopped, paused and restarted, to inject faults.
+
+The processes do not inherit the caller's ETCD_* variables. Each of these is a server option, and ETCD_CONFIG_FILE overrides all
+other options, so the server could end up running on the caller's own data.
 """
 
 from __future__ import annotations
@@ -33,7 +36,7 @@ NOT_INSTALLED = "no etcd is installed: install Debian's etcd-server, or name a b
 
 
 class EtcdFailed(Exception):
-    """An etcd did not start, or has ended by itself; the message has its panic or the end of its log."""
+    """An etcd did not start, or exited unexpectedly. The message has its panic or the end of its log."""
 
 
 @dataclass(slots=True)
@@ -48,11 +51,11 @@ class Member:
     _watchdog: Watchdog | None = None
 
     def client(self, limit_s: float = REQUEST_S) -> Client:
-        """Make a client of it."""
+        """Create a client for this member."""
         return Client(f"127.0.0.1:{self.client_port}", limit_s)
 
     def metric(self, name: str) -> float:
-        """The value of a metric that it must have."""
+        """Return the value of a Prometheus metric, which must exist."""
         with urllib3.HTTPConnectionPool("127.0.0.1", self.client_port, timeout=REQUEST_S) as pool:
             lines = pool.request("GET", "/metrics").data.decode().splitlines()
         return float(next(line.split()[1] for line in lines if line.startswith(f"{name} ")))
@@ -62,7 +65,7 @@ class Member:
         return self.process is not None and self.process.poll() is None
 
     def start(self) -> None:
-        """Start the process on its data. It may not answer yet."""
+        """Start the process on its data, without waiting until it responds."""
         with self._log.open("ab") as log, uninterrupted():
             self.close()
             self.process = subprocess.Popen(
@@ -79,7 +82,7 @@ class Member:
             self._watchdog = None
 
     def wait_until_healthy(self, limit_s: float = START_S) -> None:
-        """Wait until it answers as part of a cluster with a leader. Raises EtcdFailed."""
+        """Wait until the member responds as part of a cluster with a leader. Raises EtcdFailed."""
         deadline = time.monotonic() + limit_s
         while time.monotonic() < deadline:
             if not self.runs:
@@ -97,7 +100,7 @@ class Member:
         self.process.wait(STOP_S)
 
     def stop(self) -> None:
-        """Send SIGTERM, and wait until it has ended. A leader hands over first."""
+        """Send SIGTERM, and wait until the process has exited. A leader transfers its leadership first."""
         self._signal(signal.SIGTERM)
         assert self.process is not None
         self.process.wait(STOP_S)
@@ -116,7 +119,7 @@ class Member:
         self._signal(signal.SIGCONT)
 
     def ends(self, limit_s: float) -> bool:
-        """Whether it ends by itself within the time."""
+        """Wait for the process to exit by itself, and return whether it did so in time."""
         assert self.process is not None
         with suppress(subprocess.TimeoutExpired):
             self.process.wait(limit_s)
@@ -132,7 +135,7 @@ class Member:
         return self.folder / f"{self.name}.log"
 
     def last_words(self) -> str:
-        """The message of its panic, or else the last line of its log."""
+        """Return the message of the member's panic, or else the last line of its log."""
         lines = self._log.read_text(errors="replace").splitlines() if self._log.exists() else []
         panics = [line for line in lines if line.startswith("panic: ")]
         return _message((panics or lines or ["its log is empty"])[-1])[:LONGEST_WORDS]
@@ -146,7 +149,7 @@ class Cluster:
     version: str
 
     def leader(self) -> Member | None:
-        """The member that reports itself as leader; None if there is none."""
+        """Return the member that reports itself as leader, if there is one."""
         for member in self.members:
             if member.runs:
                 with suppress(Failed), member.client() as client:
@@ -162,7 +165,7 @@ def find(binary: str | None) -> str | None:
 
 
 def environment() -> dict[str, str]:
-    """The caller's environment without options of etcd and its tools, except the one that allows other processors."""
+    """Return the caller's environment without the options of etcd and its tools, except ETCD_UNSUPPORTED_ARCH."""
     return {
         name: value
         for name, value in os.environ.items()
@@ -171,7 +174,7 @@ def environment() -> dict[str, str]:
 
 
 def version_of(binary: str) -> str:
-    """The version of a binary, like 3.5.33. Raises EtcdFailed if it prints none."""
+    """Return the version of a binary, such as 3.5.33. Raises EtcdFailed if it prints none."""
     command = [binary, "--version"]
     try:
         done = subprocess.run(command, env=environment(), capture_output=True, text=True, timeout=STOP_S, check=False)
@@ -214,7 +217,7 @@ def _members(binary: str, folder: Path, count: int, more: Sequence[str]) -> Iter
             "initial-advertise-peer-urls": peer,
             "listen-client-urls": client,
             "advertise-client-urls": client,
-            "initial-cluster": ",".join(f"{each}={url}" for each, url in peers.items()),
+            "initial-cluster": ",".join(f"{peer_name}={url}" for peer_name, url in peers.items()),
             "initial-cluster-token": folder.name,
         }
         arguments = [binary, *(f"--{key}={value}" for key, value in options.items()), *more]
@@ -222,7 +225,7 @@ def _members(binary: str, folder: Path, count: int, more: Sequence[str]) -> Iter
 
 
 def _message(line: str) -> str:
-    """The message in a line of the log. Lines are JSON, except those of Go's runtime and of 3.4."""
+    """Return the message of a log line. Lines are JSON, except those of Go's runtime and of etcd 3.4."""
     try:
         return str(json.loads(line)["msg"])
     except (ValueError, TypeError, KeyError):
@@ -233,9 +236,9 @@ def free_ports(count: int) -> list[int]:
     """Find free ports of the loopback interface."""
     sockets = [socket.socket() for _ in range(count)]
     try:
-        for each in sockets:
-            each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in sockets]
+        for probe in sockets:
+            probe.bind(("127.0.0.1", 0))
+        return [probe.getsockname()[1] for probe in sockets]
     finally:
-        for each in sockets:
-            each.close()
+        for probe in sockets:
+            probe.close()

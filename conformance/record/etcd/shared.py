@@ -1,7 +1,10 @@
-"""Records a store that others use, too: `kubeproof record etcd --endpoint URL`.
+"""Records a trace of an etcd-compatible store that is in use by others: `kubeproof record etcd --endpoint URL`.
 
-All keys have a prefix of their own, and are deleted in the end. The requests are those of a Kubernetes API server, which every
-store that serves one can answer. Nothing is compacted, and no faults are injected.
+Concurrent clients and one watcher work under a fresh random key prefix, and its keys are deleted at the end. Nothing is
+compacted and no faults are injected, so other users are not disturbed.
+
+The clients send only the kinds of request that kube-apiserver sends: get, list, and compare-and-swap on a key's revision. Any
+store that can back Kubernetes supports these, even if it implements only part of etcd's API.
 """
 
 from __future__ import annotations
@@ -28,7 +31,7 @@ MEMBER = "endpoint"
 
 
 class Requests:
-    """The requests of one client. `learn` takes each answer."""
+    """Generates the random requests of one client. Pass each response to `learn`."""
 
     def __init__(self, prefix: str, seed: int, client: int) -> None:
         self._prefix = prefix
@@ -40,7 +43,7 @@ class Requests:
         self._count = 0
 
     def next(self) -> tuple[str, JSON]:
-        """A read, or a write that expects a revision."""
+        """Return the method and body of a read, or of a write that is conditional on the key's last known revision."""
         key = f"{self._prefix}{self._random.randrange(KEYS)}"
         kind = self._random.choices(("get", "list", "write", "delete"), (3, 2, 6, 2))[0]
         if kind == "get":
@@ -59,21 +62,26 @@ class Requests:
         return "Txn", {"compare": [compare], "success": [change], "failure": [{"request_range": {"key": key}}]}
 
     def learn(self, op: str, req: JSON, resp: JSON) -> None:
-        """Keep the revisions that an answer shows."""
+        """Remember the revisions that a response contains."""
         self._revision = resp.get("header", {}).get("revision", self._revision)
         if op == "Txn":
             key = req["compare"][0]["key"]
             has_put = resp.get("succeeded") and "request_put" in req["success"][0]
-            found = [kv for each in resp.get("responses", ()) for kv in each.get("response_range", {}).get("kvs", ())]
-            self._known[key] = self._revision if has_put else found[0]["mod_revision"] if found else 0
+            found = [kv for part in resp.get("responses", ()) for kv in part.get("response_range", {}).get("kvs", ())]
+            if has_put:
+                self._known[key] = self._revision
+            elif found:
+                self._known[key] = found[0]["mod_revision"]
+            else:
+                self._known[key] = 0
             if not resp.get("succeeded") and "failure" not in req:
-                del self._known[key]  # somebody else has created it
+                del self._known[key]  # another client has created it
         else:
             self._known |= {kv["key"]: kv["mod_revision"] for kv in resp.get("kvs", ())}
 
 
 def span(prefix: str) -> JSON:
-    """All keys with a prefix, which ends with a slash."""
+    """Return the range of all keys under a prefix that ends with "/". In ASCII, "0" follows "/"."""
     return {"key": prefix, "range_end": f"{prefix[:-1]}0"}
 
 
@@ -105,19 +113,22 @@ def record_endpoint(url: str, plan: Plan, file: BinaryIO, security: Security) ->
 def _client(endpoint: Client, plan: Plan, prefix: str, number: int, log: Log) -> None:
     actor = f"client-{number}"
     requests = Requests(prefix, plan.seed, number)
-    for _ in range(plan.operations // plan.clients + (number < plan.operations % plan.clients)):
+    count, remainder = divmod(plan.operations, plan.clients)
+    if number < remainder:
+        count += 1
+    for _ in range(count):
         op, req = requests.next()
         log.write("invoke", actor, member=MEMBER, op=op, req=req)
-        heard = outcome(endpoint.ask(op, req))
-        log.write("return", actor, **heard)
-        if heard.get("err", {}).get("code") == PERMISSION_DENIED:
-            raise NotReachable(f"--user: {heard['err']['msg']}: expected a role that may read and write the prefix {PREFIX}")
-        if "resp" in heard:
-            requests.learn(op, req, heard["resp"])
+        result = outcome(endpoint.ask(op, req))
+        log.write("return", actor, **result)
+        if result.get("err", {}).get("code") == PERMISSION_DENIED:
+            raise NotReachable(f"--user: {result['err']['msg']}: expected a role that may read and write the prefix {PREFIX}")
+        if "resp" in result:
+            requests.learn(op, req, result["resp"])
 
 
 class Watcher:
-    """Watches the prefix, and begins again after the last change when the watch ends."""
+    """Watches the prefix. When the watch breaks, it resumes after the last event received."""
 
     def __init__(self, endpoint: Client, log: Log, prefix: str, revision: int) -> None:
         self._endpoint = endpoint
@@ -151,7 +162,7 @@ class Watcher:
                 return
 
     def catch_up(self) -> None:
-        """Wait until the watch has shown every key that exists."""
+        """Wait until the watch has delivered the latest version of every existing key."""
         found = self._endpoint.ask("Range", span(self._prefix)).get("resp", {})
         last = max((kv["mod_revision"] for kv in found.get("kvs", ())), default=0)
         deadline = time.monotonic() + CATCH_UP_S

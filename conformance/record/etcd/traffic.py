@@ -1,7 +1,12 @@
-"""Seeded requests, in the JSON of recorded answers (docs/recorded-answers.md). They depend on the seed and the answers alone.
+"""Generates a random etcd workload: puts, ranges, deletions, transactions, compactions and lease requests.
 
-No lease ever expires: times to live are 10^6 s and more, and a shorter lease is revoked by the next request. There are at most
-12 keys, because up to this number etcd's sort is stable (Go's sort.Sort uses insertion sort).
+`Traffic` is the ordinary workload of `kubeproof record etcd`. `OddTraffic` adds invalid requests and edge cases, for
+differential testing. Requests are in the JSON format of docs/recorded-answers.md, and depend only on the seed and on earlier
+responses.
+
+Two restrictions keep the responses deterministic. No lease ever expires: TTLs are at least 10^6 s, and a shorter lease is
+revoked by the next request. And there are at most 12 keys, because up to that number etcd's sort is stable (Go's sort.Sort uses
+insertion sort).
 """
 
 from __future__ import annotations
@@ -25,13 +30,14 @@ COMPARED = (
     ("LEASE", "lease"),
 )
 SHORT_S = 10**6
+"""A lease with at least this TTL cannot expire during a recording."""
 
 
 class Traffic:
-    """The requests of one client. Values are never written twice. `learn` takes each answer.
+    """Generates the requests of one client, and never writes a value twice. Pass each response to `learn`.
 
-    Requests that make members of known releases differ are left out: reads of the past within a transaction (etcd#18667), and
-    nested transactions that change a key twice (etcd#16380).
+    It omits requests that make the members of known releases diverge: reads of past revisions within a transaction
+    (etcd#18667), and nested transactions that change a key twice (etcd#16380).
     """
 
     keys: tuple[str, ...] = KEYS
@@ -64,7 +70,7 @@ class Traffic:
         return op, self._kinds[op][1]()
 
     def learn(self, resp: JSON) -> None:
-        """Keep the current revision and the leases from an answer."""
+        """Remember the current revision and the lease that a response contains."""
         self.revision = max(self.revision, resp.get("header", {}).get("revision", 0))
         if "ID" in resp and resp.get("TTL", 0) >= SHORT_S and resp["ID"] not in self.leases:
             self.leases.append(resp["ID"])
@@ -85,7 +91,7 @@ class Traffic:
         return self.random.choice(self.leases) if self.leases else 0
 
     def span(self) -> JSON:
-        """A key, or a range of keys, or all keys from one on."""
+        """Return a single key, a range of keys, or a range without an upper end."""
         one, other = sorted((self.key(), self.key()))
         ends = (None, None, other, END)
         end = self.random.choice(ends)
@@ -109,7 +115,7 @@ class Traffic:
         return req | {"prev_kv": True} if self.chance(50) else req
 
     def range_at(self) -> JSON:
-        """A range at any revision."""
+        """Return a range request, which sometimes reads a past revision."""
         return self.range() | ({"revision": self.past()} if self.chance(20) else {})
 
     def range(self) -> JSON:
@@ -127,10 +133,10 @@ class Traffic:
         return req
 
     def compare(self) -> JSON:
-        target, member = self.random.choice(COMPARED)
-        wanted = {"version": self.random.randrange(4), "value": f"{self._client}-{self._count}", "lease": self.lease()}
+        target, field = self.random.choice(COMPARED)
+        operands = {"version": self.random.randrange(4), "value": f"{self._client}-{self._count}", "lease": self.lease()}
         req: JSON = {"result": self.random.choice(("EQUAL", "GREATER", "LESS", "NOT_EQUAL")), "target": target, "key": self.key()}
-        return req | {member: wanted.get(member, self.past())}
+        return req | {field: operands.get(field, self.past())}
 
     def operation(self, depth: int) -> JSON:
         kind = self.random.choice(("request_put", "request_put", "request_range", "request_delete_range", "request_txn"))
@@ -153,7 +159,7 @@ class Traffic:
         return {"revision": max(1, self.revision - self.random.randrange(20)), "physical": True}
 
     def grant(self) -> JSON:
-        """A grant with an id, so that a repetition after a lost answer has no effect. No two leases expire close together."""
+        """Return a lease grant with an id, so that a retry after a lost response has no effect. TTLs lie far apart."""
         self._count += 1
         return {"TTL": SHORT_S + 10_000 * self._count, "ID": 1_000_000 * (self._client + 1) + self._count}
 

@@ -1,4 +1,9 @@
-"""Seeded requests on a watch stream: watches of all kinds, canceled and created again, and progress requests."""
+"""Generates random requests for an etcd watch stream, for differential testing (differential.py).
+
+It creates watches with every option (past and future start revisions, filters, explicit ids), cancels them, and requests
+progress notifications. These requests are interleaved with the key-value workload of traffic.py, and share its seeded random
+generator.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +20,7 @@ EVERYTHING: JSON = {"key": "\0", "range_end": END, "start_revision": 1, "prev_kv
 
 
 class OddWatches:
-    """The requests of a client on its stream. The first watch, of everything, stays. `learn` takes each response."""
+    """Generates the requests on one stream. The first watch covers all keys and is kept. Pass each response to `learn`."""
 
     def __init__(self, traffic: OddTraffic) -> None:
         self._traffic = traffic
@@ -23,7 +28,7 @@ class OddWatches:
         self._has_begun = False
 
     def next(self) -> Asked | None:
-        """Return the next request with its kind, or None, which is more frequent."""
+        """Return the kind and body of the next request. Most calls return None, for no request."""
         if not self._has_begun:
             self._has_begun = True
             return CREATE, EVERYTHING
@@ -31,8 +36,9 @@ class OddWatches:
             return None
         if self._traffic.chance(20):
             return PROGRESS, {}
-        many = len(self._ids) >= MOST
-        return (CANCEL, self._cancel()) if many or self._traffic.chance(25) else (CREATE, self._create())
+        if len(self._ids) >= MOST or self._traffic.chance(25):
+            return CANCEL, self._cancel()
+        return CREATE, self._create()
 
     def learn(self, response: WatchResponse) -> None:
         """Keep the ids of the watches. One that a compaction has canceled counts until the client cancels it, too."""
@@ -44,6 +50,7 @@ class OddWatches:
             self._ids.remove(response.watch_id)
 
     def _cancel(self) -> JSON:
+        """Return a request to cancel a watch, occasionally one that does not exist."""
         chance = self._traffic.chance
         choice = self._traffic.random.choice
         return {"watch_id": choice(self._ids) if self._ids and not chance(5) else 999}

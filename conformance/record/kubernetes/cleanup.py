@@ -1,4 +1,9 @@
-"""Remembers what a recording has created on a server, and deletes it: nothing else, not even another object of the same name."""
+"""Deletes the objects that a recording has created on a Kubernetes API server, and nothing else.
+
+The server may be the user's own cluster. So each object is remembered with its UID and deleted with a UID precondition, which
+spares another object of the same name. The server may also run no controllers, so the cleanup removes finalizers and finalizes
+namespaces itself if necessary.
+"""
 
 from __future__ import annotations
 
@@ -13,14 +18,14 @@ JSON = {"Accept": "application/json", "Content-Type": "application/json"}
 MERGE = JSON | {"Content-Type": "application/merge-patch+json"}
 NAMESPACES = "/api/v1/namespaces"
 PATIENCE_S = 60.0
-"""The time that the controllers of the server have for the end of a namespace."""
+"""How long the server's controllers may take to delete a namespace."""
 CONTROLLER_S = 3.0
-"""A server whose namespace controller has not begun in this time has none."""
+"""If no namespace controller has reacted within this time, the server is assumed to have none."""
 POLL_S = 0.2
 
 
 class Created(NamedTuple):
-    """An object by its address. The uid is that of this object only."""
+    """The API path and the UID of an object that the recording has created."""
 
     path: str
     uid: str
@@ -34,7 +39,7 @@ class Cleanup:
     """Deletes the latest objects first, and namespaces at the end."""
 
     def __init__(self, client: Client) -> None:
-        """The client must show names as they are."""
+        """The client must not translate the names of objects."""
         self._client = client
         self._created: list[Created] = []
 
@@ -43,23 +48,23 @@ class Cleanup:
         self._created.append(Created(path, uid))
 
     def run(self) -> list[str]:
-        """Delete everything. Returns the addresses of what is still there."""
-        waiting = sorted(self._created, key=lambda each: not _is_namespace(each))  # the last one is the first to go
-        left: list[str] = []
+        """Delete all noted objects, and return the paths of those that still exist."""
+        waiting = sorted(self._created, key=lambda entry: not _is_namespace(entry))  # the last one is the first to go
+        remaining: list[str] = []
         while waiting:
             delete = self._delete_namespace if _is_namespace(waiting[-1]) else self._delete
             try:
-                is_gone = delete(waiting[-1])
-            except InvalidInput:  # the server does not answer any more
-                return left + [each.path for each in waiting]
+                is_deleted = delete(waiting[-1])
+            except InvalidInput:  # the server no longer responds
+                return remaining + [entry.path for entry in waiting]
             created = waiting.pop()
-            if not is_gone:
-                left.append(created.path)
+            if not is_deleted:
+                remaining.append(created.path)
         self._client.close()
-        return left
+        return remaining
 
     def _delete(self, created: Created) -> bool:
-        """Delete an object, also if finalizers keep it. Returns whether it is gone."""
+        """Delete an object, removing its finalizers if necessary. Return whether that succeeded."""
         preconditions = {"preconditions": {"uid": created.uid}, "gracePeriodSeconds": 0, "propagationPolicy": "Background"}
         self._send("DELETE", created.path, preconditions)
         if self._is_there(created):
@@ -69,9 +74,9 @@ class Cleanup:
     def _delete_namespace(self, created: Created) -> bool:
         """Delete a namespace, and finish the deletion where the server has no controller for that."""
         self._send("DELETE", created.path, {"preconditions": {"uid": created.uid}})
-        begun = time.monotonic()
+        started = time.monotonic()
         while self._is_there(created):
-            waited = time.monotonic() - begun
+            waited = time.monotonic() - started
             namespace = self._send("GET", created.path).body
             if waited > CONTROLLER_S and not namespace.get("status", {}).get("conditions"):
                 self._send("PUT", f"{created.path}/finalize", namespace | {"spec": {"finalizers": []}})
