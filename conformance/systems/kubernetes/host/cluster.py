@@ -1,4 +1,9 @@
-"""The reference cluster in one process, with a clock that moves only when nothing is left to do."""
+"""An in-process reference cluster with a simulated clock.
+
+A caller starts components, sends requests with `send`, lets time pass, and then inspects `writes`. As in a discrete-event
+simulation, the clock jumps to the next timer whenever all components are idle. So runs are deterministic, and a timeout of five
+minutes costs no real waiting.
+"""
 
 from __future__ import annotations
 
@@ -13,19 +18,19 @@ from kubeproof.impl.client.times import timestamp
 BEGIN = 1_767_225_600.0
 """2026-01-01T00:00:00Z"""
 QUIET_S = 3.0
-"""A cluster in which nothing has changed for so long is at rest."""
+"""A cluster counts as converged once nothing has changed for this many seconds."""
 ROUNDS_MAX = 5000
 UNNOTICED = "leases", "events"
-"""The kinds whose writes go on when a cluster is at rest."""
+"""The kinds that are still written in a converged cluster."""
 
 
 class Cluster(Processes):
-    """An API server and processes by name. All that is to be done at a time is done before time goes on."""
+    """An API server and named processes. The clock advances only after all work that is due has been done."""
 
     def __init__(self, seed: int = 0) -> None:
         self.now = BEGIN
         self.writes: MutableSequence[Write] = []
-        """All but the UNNOTICED ones."""
+        """All writes, except those of `UNNOTICED`."""
         self._changed_at = self.now
         self.send = ReportingServer(lambda: timestamp(self.now), Random(seed), self._note).handle
         super().__init__(self.send, lambda: self.now, rounds_max=ROUNDS_MAX)
@@ -41,10 +46,10 @@ class Cluster(Processes):
         self.converge(lambda: self._advance(end))
 
     def rest(self, seconds: float, longest_s: float, quiet_s: float = QUIET_S) -> None:
-        """Let time pass, at least some seconds, and until nothing has changed for a while."""
-        least = self.now + seconds
-        most = self.now + longest_s
-        self.converge(lambda: self._advance(min(max(least, self._changed_at + quiet_s), most)))
+        """Run until nothing has changed for `quiet_s`, but at least for `seconds` and at most for `longest_s`."""
+        earliest_end = self.now + seconds
+        latest_end = self.now + longest_s
+        self.converge(lambda: self._advance(min(max(earliest_end, self._changed_at + quiet_s), latest_end)))
 
     def _advance(self, end: float) -> bool:
         """Move the clock to the next timer, but not beyond a time. Returns whether a timer is due."""

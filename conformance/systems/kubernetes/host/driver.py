@@ -1,4 +1,9 @@
-"""Drives components whose API server responds immediately, in real or simulated time."""
+"""A cooperative run loop for the reference's components, such as controllers, schedulers and kubelets.
+
+The components of `impl/` have no threads or clocks of their own, so something has to call them. `Processes` gives a turn to
+each one that has work, round after round, until all are idle. It needs an API server that responds immediately. The caller
+supplies the clock, which may be real or simulated.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +18,7 @@ Order = Callable[[Iterator[str]], Iterator[str]]
 
 
 def round_robin(ready: Iterator[str]) -> Iterator[str]:
-    """Give a turn to each."""
+    """Give a turn to every process that has work."""
     return ready
 
 
@@ -23,13 +28,13 @@ def by_priority(ready: Iterator[str]) -> Iterator[str]:
 
 
 class Unrest(Exception):
-    """Controllers write without end."""
+    """The controllers keep writing and never converge."""
 
 
 class Processes:
-    """Components take turns. `notify` is called when a watch of one has events.
+    """Named components that take turns. `notify` is called when a component's watch has new events.
 
-    More than `rounds_max` rounds at the same time raise Unrest.
+    If they need more than `rounds_max` rounds to become idle, Unrest is raised.
     """
 
     def __init__(
@@ -56,7 +61,7 @@ class Processes:
         self._running.pop(name, None)
 
     def sync(self) -> Iterator[None]:
-        """Run each component, as time has passed, then `settle`. Yields after each request."""
+        """Run every component once, so that it observes the current time, then `settle`. Yields after each request."""
         for name, process in self._running.items():
             process.update(self._now())
             yield from self._take_turn(name)
@@ -76,16 +81,17 @@ class Processes:
         raise Unrest(f"the controllers still write after {rounds} rounds")
 
     def converge(self, advance: Callable[[], bool] = lambda: False, *, syncs: bool = False) -> None:
-        """Settle, and again as long as `advance` moves the clock. With `syncs`, idle components look at the time, too."""
+        """Run until all components are idle, and repeat while `advance` moves the clock. `syncs` also runs the idle ones."""
         while True:
-            for _ in self.sync() if syncs else self.settle():
+            requests = self.sync() if syncs else self.settle()
+            for _ in requests:
                 pass
             if not advance():
                 return
 
     def next_time(self) -> float:
-        """Return when there is something to do although nothing changes. That is infinity if there is nothing."""
-        return min((time for each in self._running.values() if (time := each.next_time()) is not None), default=inf)
+        """Return when the earliest timer of any component is due, or infinity if there is none."""
+        return min((time for process in self._running.values() if (time := process.next_time()) is not None), default=inf)
 
     def _take_turn(self, name: str) -> Iterator[None]:
         return self._running[name].sync(self._now())

@@ -1,4 +1,8 @@
-"""Decodes the events of a store into writes."""
+"""Converts etcd watch events into `Write`s of Kubernetes objects.
+
+The store knows only keys under `/registry/` and their bytes, while rules need the kind, the writer, and the object before and
+after. `ReportingServer` passes each event of its store through a `Decoder`.
+"""
 
 from __future__ import annotations
 
@@ -39,6 +43,6 @@ class Decoder:
 
 
 def _decode(pair: KeyValue) -> Object | None:
-    """API servers also store their registrations, and the addresses and ports that they have allocated."""
+    """Decode a stored object. Return None for other data: API servers' registrations, and allocated addresses and ports."""
     value = shared(pair.value, pair.mod_revision) if pair.key.startswith(PREFIX) else {}
     return value if "kind" in value else None

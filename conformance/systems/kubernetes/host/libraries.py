@@ -1,4 +1,8 @@
-"""RE2, as the API server takes it (impl/apiserver/libraries.py). It is imported on first use."""
+"""Supplies the reference API server with RE2, which has the syntax of Go's regular expressions.
+
+`impl/` may import only the standard library, so it takes the engine as an argument (`impl/apiserver/libraries.py`). The harness
+passes `LIBRARIES`. The package google-re2 is imported only when the first pattern is compiled.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,9 @@ def _pattern(text: str) -> Pattern:
     import re2
 
     options = re2.Options()
-    options.log_errors, options.never_capture, options.max_mem = False, True, 64 << 20
+    options.log_errors = False
+    options.never_capture = True
+    options.max_mem = 64 << 20
     try:
         pattern: Pattern = re2.compile(text, options)
     except re2.error as error:

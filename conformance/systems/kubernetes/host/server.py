@@ -1,4 +1,8 @@
-"""An API server that reports its writes."""
+"""The reference API server with a callback for every write.
+
+Rules must know who changed an object, but the store's events do not say so. `ReportingServer` remembers which request it is
+serving, and reports each resulting event as a `Write` that carries this request and its sender.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.store.records import Event
 
 OWN = Request("POST", "", headers={"user-agent": "kube-apiserver"})
-"""Stands for the request of what an API server writes by itself."""
+"""The stand-in request for writes that the API server makes on its own initiative."""
 
 
 class ReportingServer(Alone):
@@ -24,14 +28,14 @@ class ReportingServer(Alone):
 
     def __init__(self, now: Callable[[], str], random: Random, report: Callable[[Write], None], **options: Any) -> None:
         self.request = OWN
-        """The one that is being served."""
+        """The request that is being served."""
         self._report = report
         self._decoder = Decoder()
         super().__init__(now, random, libraries=LIBRARIES, **options)
 
     @property
     def revision(self) -> int:
-        """That of the latest write."""
+        """The revision of the latest write."""
         return self.store.store.revision
 
     def handle(self, request: Request, webhooks: Webhooks = Webhooks.SKIPPED) -> Response:

@@ -1,4 +1,9 @@
-"""The resources that objects request and offer, as integers, which are faster to add than the fractions of `amount`."""
+"""Arithmetic on resource quantities, such as the CPU and memory that pods request and nodes offer.
+
+Rules sum the requests of many pods, for example to check that a node is not overcommitted. Quantities are therefore converted
+to integers, which are exact and faster to add than the fractions of `fields.amount`: `{"cpu": "500m"}` becomes `{"cpu":
+500_000_000}`.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +12,7 @@ from functools import lru_cache
 from kubeproof.conformance.systems.kubernetes.objects.fields import Object, amount, at, is_sidecar, items
 
 Amounts = dict[str, int]
-"""By resource, in billionths, which is the precision of a quantity."""
+"""Quantities by resource name, in billionths, which is the precision of a Kubernetes quantity."""
 ONE = 10**9
 
 
@@ -17,39 +22,44 @@ def _billionths(quantity: str) -> int:
 
 
 def amounts(quantities: object) -> Amounts:
-    """Return the values of a map of quantities, which may be absent."""
-    return (
-        {name: _billionths(str(quantity or 0)) for name, quantity in quantities.items()} if isinstance(quantities, dict) else {}
-    )
+    """Parse a map of quantities, such as `resources.requests`. An absent map gives an empty result."""
+    if not isinstance(quantities, dict):
+        return {}
+    return {name: _billionths(str(quantity or 0)) for name, quantity in quantities.items()}
 
 
 def written(billionths: int) -> str:
-    """Return an amount for a sentence."""
+    """Format an amount for a message."""
     return f"{billionths // ONE:,}" if billionths % ONE == 0 else f"{billionths / ONE:g}"
 
 
 def plus(one: Amounts, other: Amounts) -> Amounts:
     """Return the sum for each resource."""
-    return one | {name: one.get(name, 0) + each for name, each in other.items()} if one else other
+    return one | {name: one.get(name, 0) + value for name, value in other.items()} if one else other
 
 
 def most(one: Amounts, other: Amounts) -> Amounts:
     """Return the maximum for each resource."""
-    return one | {name: max(one.get(name, 0), each) for name, each in other.items()}
+    return one | {name: max(one.get(name, 0), value) for name, value in other.items()}
 
 
 def total_of(spec: Object, kind: str) -> Amounts:
-    """Return the `requests` or `limits` of a pod spec (Kubernetes, "Sidecar containers: resource sharing within containers")."""
+    """Return the effective `requests` or `limits` of a pod spec.
+
+    Init containers run one at a time, each together with the sidecars that started before it (Kubernetes, "Sidecar containers:
+    resource sharing within containers").
+    """
     total: Amounts = {}
-    peak: Amounts = {}
+    init_peak: Amounts = {}
     for container in items(spec, "initContainers"):
-        with_it = plus(total, amounts(at(container, "resources", kind)))
-        peak = most(peak, with_it)
+        while_running = plus(total, amounts(at(container, "resources", kind)))
+        init_peak = most(init_peak, while_running)
         if is_sidecar(container):
-            total = with_it
+            total = while_running
     for container in items(spec, "containers"):
         total = plus(total, amounts(at(container, "resources", kind)))
-    total = most(total, peak) | amounts(at(spec, "resources", kind))
-    return plus(
-        total, {name: each for name, each in amounts(spec.get("overhead")).items() if kind == "requests" or name in total}
-    )
+    # Pod-level resources override those of the containers.
+    total = most(total, init_peak) | amounts(at(spec, "resources", kind))
+    # The overhead raises an existing limit, but does not limit a resource that is unlimited.
+    overhead = {name: value for name, value in amounts(spec.get("overhead")).items() if kind == "requests" or name in total}
+    return plus(total, overhead)

@@ -1,4 +1,9 @@
-"""The fields of objects that often have passwords, and that Runs and reports therefore hide."""
+"""Redacts values that may be passwords from objects and from error messages of the API server.
+
+Traces and reports get shared, for example as CI artifacts. So they must not contain environment variables, command lines, or
+the data of Secrets and ConfigMaps. `find_confidential` recognizes such a field by its path, `Concealer` replaces its value with
+a placeholder such as `<hidden 1>`, and `conceal_rejection` removes it from a validation error that quotes it.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +30,13 @@ WRONG_TYPE = re.compile(r"(?<![\w.\[\]-])([\w.\[\]-]+): expected [^,]{1,80}(?=, 
 PLACEHOLDER = re.compile(r"(?:<|\\u003c)hidden[ >]|PGhpZGRlbi|eyJoaWRkZW4i")
 """Finds a placeholder in a text: as it is, as Go escapes it, or in the base64 of a Secret."""
 OMITTED = "<hidden>"
-"""Stands for a text that is not compared."""
+"""The placeholder for a string that is never compared, and so needs no number."""
 HIDES_VALUES = "hides_values"
-"""The option in the header of a server's Run that has placeholders."""
+"""The option in the header of a server's Run file which says that the file contains placeholders."""
 NEEDS_VALUES = "may depend on a hidden value; `kubeproof serve --keep-values` records it"
 
 Field = tuple[str, ...]
-"""The last names on the way to a value, such as ("env", "value")."""
+"""The last keys of the path to a value, such as ("env", "value")."""
 
 
 def find_confidential(keys: Sequence[str]) -> Field | None:
@@ -45,7 +50,7 @@ def find_confidential(keys: Sequence[str]) -> Field | None:
 
 
 def find_confidential_value(keys: tuple[str, ...], *, is_item: bool) -> Field | None:
-    """As `find_confidential`, for a text at the end of a path. It `is_item` if it stands in a list."""
+    """Return the confidential field that holds the string at a path, if any. `is_item` says that the string is in a list."""
     if keys[-1] in NAMED_VALUES and not is_item and FIELDS.isdisjoint(keys[-2:-1]):  # as in `env: production`
         return None
     return find_confidential(keys)
@@ -59,7 +64,7 @@ class Placeholders(dict[Hashable, int]):
     """
 
     def number(self, value: Hashable) -> int:
-        """Return the number of a value."""
+        """Return the number of a value, and assign the next one if the value is new."""
         return self.setdefault(value, len(self) + 1)
 
     def replace(self, value: Hashable) -> str:
@@ -68,7 +73,7 @@ class Placeholders(dict[Hashable, int]):
 
 
 class Concealer:
-    """Replaces confidential texts by placeholders, unless their field `is_needed`."""
+    """Replaces confidential strings with placeholders, except in the fields for which `is_needed` returns true."""
 
     def __init__(self, is_needed: Callable[[Field], bool]) -> None:
         self._is_needed = is_needed
@@ -87,9 +92,9 @@ class Concealer:
 
     def _conceal(self, value: Any, keys: tuple[str, ...], *, is_item: bool = False) -> Any:
         if isinstance(value, dict):
-            return {key: self._conceal(each, (*keys[-1:], key)) for key, each in value.items()}
+            return {key: self._conceal(child, (*keys[-1:], key)) for key, child in value.items()}
         if isinstance(value, list):
-            return [self._conceal(each, keys, is_item=True) for each in value]
+            return [self._conceal(item, keys, is_item=True) for item in value]
         field = find_confidential_value(keys, is_item=is_item)
         return self._replace(value) if field and not self._is_needed(field) else value
 
@@ -108,6 +113,7 @@ def conceal_rejection(message: str) -> str:
             value, value_end = json.JSONDecoder().raw_decode(message, quotation.end() + len(": "))
         except ValueError:
             continue
+        # Wrap the value in the last two keys of its path, so that it can be tested like an object.
         for name in reversed(_split_path(quotation[1])[-2:]):
             value = {name: value}
         is_patch = quotation[1] == "patch"  # The value is a text with the patch, or with the whole patched object.
@@ -118,10 +124,11 @@ def conceal_rejection(message: str) -> str:
 
 
 def _omit_undecodable(message: str) -> str:
-    if wrong := WRONG_TYPE.search(message):
-        keys = _split_path(wrong[1])
+    """Cut the offending value off a decoding error, if its field is confidential."""
+    if type_error := WRONG_TYPE.search(message):
+        keys = _split_path(type_error[1])
         if keys[0] in DATA or find_confidential(keys):
-            return message[: wrong.end()]
+            return message[: type_error.end()]
     return message
 
 

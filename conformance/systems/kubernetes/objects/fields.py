@@ -1,4 +1,11 @@
-"""Reads the fields of objects for rules. It shares no code with impl/, whose mistakes it would repeat."""
+"""Accessors for Kubernetes objects in JSON form: metadata, conditions, quantities, selectors and tolerations.
+
+The rules are written in terms of these functions, as in `node_of(pod)` or `has(pod, "Ready")`. Most of them accept a missing
+field, and many a missing object.
+
+`impl/` has similar helpers, but this module deliberately shares no code with them. A rule that used the reference's selector
+matching, for example, could not find a mistake in it.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +30,7 @@ _FACTORS |= {f"{letter}i": Fraction(1024) ** power for power, letter in enumerat
 
 
 def at(value: Any, *path: str) -> Any:
-    """Return a nested field, or None if it is absent. In a custom object any value may stand on the way."""
+    """Return a nested field, or None if the path is absent or crosses a non-map value, as it may in a custom object."""
     for field in path:
         if not isinstance(value, dict):
             return None
@@ -112,7 +119,7 @@ def has_ended(pod: Object) -> bool:
 
 
 def is_active(pod: Object) -> bool:
-    """Whether a pod counts for its workload."""
+    """Whether a pod counts as a replica of its workload: it has not finished and is not being deleted."""
     return not is_deleted(pod) and not has_ended(pod)
 
 
@@ -136,12 +143,12 @@ def image(pod: Object) -> str:
 
 
 def is_sidecar(container: Object) -> bool:
-    """Whether an init container runs beside the others."""
+    """Whether an init container is a sidecar, which keeps running with the main containers."""
     return container.get("restartPolicy") == "Always"
 
 
 def template_of(workload: Object) -> tuple[object, ...]:
-    """Return what tells the pod templates of workloads apart. The hash that a Deployment adds does not."""
+    """Return a value for comparing the pod templates of workloads. It ignores the hash label that a Deployment adds."""
     template = at(workload, "spec", "template")
     own_labels = {key: value for key, value in labels(template).items() if key != "pod-template-hash"}
     return own_labels, at(template, "metadata", "annotations") or {}, at(template, "spec")
@@ -199,7 +206,7 @@ def meets(requirement: Object, given: Mapping[str, str]) -> bool:
 
 
 def _compares(value: str | None, operator: str, bound: str | None) -> bool:
-    """Whether a value is greater ("Gt") or less ("Lt") than a bound. Only integers are either."""
+    """Whether a value is greater ("Gt") or less ("Lt") than a bound. This is false unless both are integers."""
     try:
         difference = int(value or "") - int(bound or "")
     except ValueError:

@@ -1,7 +1,11 @@
-"""The history of a cluster, as rules read it.
+"""The write history of a cluster, which is what the rules of `kubernetes/rules/` query.
 
-A controller acts on a cache that may be stale. So most rules accept a write that any `recent` state of the store justifies.
-Where a controller must read from the API server first, they accept only the `fresh` states.
+A rule cannot just compare a write with the current state, because a controller acts on an informer cache that may be stale.
+Creating a fourth pod for three replicas is legal if the cache showed only two. So `History` keeps a window of past states, and
+most rules accept a write if any `recent` state justifies it. Where a controller must first read from the API server, they
+accept only the `fresh` states: those since the first request of its current sync.
+
+Scripts, simulations, logs and operator tests all feed their writes into this one class.
 """
 
 from __future__ import annotations
@@ -32,9 +36,9 @@ class Flags(NamedTuple):
 
 @dataclass(slots=True)
 class History:
-    """The writes of a cluster, and those of its other parts that can be observed: cloud, machines and caches.
+    """The writes of a cluster, together with its other observable parts: cloud, machines and caches.
 
-    The state with the number N is that after N writes.
+    States are numbered: state N is the store after N writes.
     """
 
     now: float = 0.0
@@ -54,14 +58,14 @@ class History:
     count: int = 0
     """The number of the present state."""
     observed: int = 0
-    """The number of the latest state that all caches have had."""
+    """The number of the latest state that all caches are known to have observed."""
     read: int = 0
-    """The number of the state at the actor's first request in its present pass."""
+    """The number of the state at the first request of the actor's current sync."""
     store: Store = field(default_factory=Store)
     _versions: deque[Version] = field(default_factory=deque)
 
     def add(self, write: Write) -> Version:
-        """Note the next write."""
+        """Append the next write."""
         if write.kind == "nodes":
             self._note_taints(write)
         version = self.store.add(self.count + 1, write)
@@ -85,14 +89,14 @@ class History:
                 self.tainted_at[node] = write.time
 
     def forget_until(self, time: float, kept_max: float = inf) -> None:
-        """Assume that all caches have the writes until a time, and lack at most so many. Forget the states before that."""
+        """Discard old states, assuming that all caches have the writes up to `time` and lag by at most `kept_max` writes."""
         versions = self._versions
         while len(versions) > 1 and (versions[0].write.time <= time or len(versions) > kept_max):
             self.store.forget(versions.popleft())
         self.observed = self.read = self.count - len(versions)
 
     def copy(self, **parts: Any) -> History:
-        """Return a history that continues this one independently, with other parts."""
+        """Return an independent copy of the history, in which `parts` replace the fields with the same names."""
         other = replace(self, count=0, store=Store(), tainted_at={}, _versions=deque(), **parts)
         for write in self.writes:
             other.add(write)
@@ -101,7 +105,7 @@ class History:
     # ---- states
 
     def state(self, number: int) -> Objects:
-        """Return the state with a number that is not forgotten."""
+        """Return the state after `number` writes, which must not have been discarded."""
         return Objects({}, self.store, number)
 
     @property
@@ -149,10 +153,10 @@ class History:
         return [value for value in reversed(values) if value and uid(value) == its_uid]
 
     def is_of_slow_pass(self, write: Write) -> bool:
-        """Whether the controller of a workload may have based the latest write on a state that is forgotten.
+        """Whether a workload's controller may have based the latest write on a state that has been discarded.
 
-        A pass that creates or deletes hundreds of pods outlasts any lag. Its last write is that of observedGeneration, which
-        Jobs and CronJobs lack.
+        A sync that creates or deletes hundreds of pods outlasts any assumed informer lag. Its end is recognized by its last
+        write, which sets observedGeneration. Jobs and CronJobs lack that field.
         """
         kind = WORKLOADS.get(write.actor)
         if kind is None or kind.endswith("jobs") or len(self._versions) == self.count:
@@ -171,8 +175,10 @@ class History:
     def recent_controlled(
         self, kind: str, owner: str, is_observed: Callable[[Write], bool] | None = None
     ) -> Iterator[list[Object]]:
-        """Yield the objects that an owner controls in each state that a cache may have had before the latest write, the latest
-        first. No such state lacks a write that `is_observed`."""
+        """Yield the objects that an owner controls, once for each state that a cache may have had before the latest write.
+
+        This undoes the writes one by one, the latest first. It stops at a write that the cache must contain (`is_observed`).
+        """
         values = {uid(value): value for value in self.before.controlled(kind, owner)}
         yield [*values.values()]
         for write in reversed(self.recent_writes(kind, owner)):
@@ -197,7 +203,7 @@ class History:
             writes = [version.write for version in versions if version.number > self.observed]
             return [write for write in writes if owner in (controller(write.old), controller(write.new))]
         self.store.require(kind)
-        return [each.write for each in self._versions if each.write.kind == kind and each.number > self.observed]
+        return [version.write for version in self._versions if version.write.kind == kind and version.number > self.observed]
 
     @property
     def writes(self) -> list[Write]:
@@ -212,7 +218,7 @@ class History:
         return [version for key in self.store.index.get((kind, OF, owner), ()) for version in self._cached(latest[key])]
 
     def _cached(self, latest: Version | None) -> Iterator[Version]:
-        """Yield the versions under a name back to the one that all caches have had."""
+        """Yield the versions of an object, from the latest back to the one that all caches have observed."""
         for version in chain_of(latest):
             yield version
             if version.number <= self.observed:

@@ -1,4 +1,8 @@
-"""References to objects."""
+"""`Ref`, the identity of a Kubernetes object: its kind, namespace and name.
+
+Objects are JSON dictionaries, which cannot be hashed. A `Ref` stands for one in sets and dictionary keys, and prints as
+"Deployment web" in messages.
+"""
 
 from __future__ import annotations
 
@@ -19,5 +23,5 @@ class Ref(NamedTuple):
 
 
 def ref_of(value: Json) -> Ref:
-    """The reference to an object."""
+    """Return the reference to an object."""
     return Ref(value["kind"], value["metadata"].get("namespace", ""), value["metadata"]["name"])

@@ -1,6 +1,8 @@
-"""Steps of a cluster as sentences: who did what to which object, with all writes, in the words of Kubernetes.
+"""Describes API writes in English, for the steps of counterexamples and reports.
 
-A `Clause` words a request, or an object before and after a write. `sentence` joins the writes of one step.
+A reader wants "the scheduler binds pod web-1 to node-2", not an HTTP request or two versions of an object. `of_request` and
+`of_change` turn these into a `Clause`. They use Kubernetes' own verb where there is one (bind, scale, cordon, adopt), and
+otherwise list the changed fields. `sentence` joins the clauses of one step.
 """
 
 from __future__ import annotations
@@ -42,15 +44,15 @@ def sentence(actor: str, writes: Iterable[Clause]) -> str:
     """Return what an actor has done in one step. Neighbouring writes that differ only in the name share their verb."""
     clauses = []
     for (verb, noun, detail, rejection), alike in groupby(writes, _without_name):
-        names = [*dict.fromkeys(each.object.rpartition(" ")[2] for each in alike)]
+        names = [*dict.fromkeys(write.object.rpartition(" ")[2] for write in alike)]
         what = _words(_plural(noun) if noun and len(names) > 1 else noun, listed(names), detail)
         clauses.append(f"tries to {verb} {what}, which is rejected: {rejection}" if rejection else f"{_plural(verb)} {what}")
-    separator = "; " if any("," in each for each in clauses) else ", "
+    separator = "; " if any("," in clause for clause in clauses) else ", "
     return f"{actor} {separator.join(clauses) or 'writes nothing'}"
 
 
 def of_request(request: Request, response: Response | None = None, before: Object | None = None) -> Clause | None:
-    """Return the write of a request, or None if it only reads. With the object before, the write says what has changed."""
+    """Describe a request, or return None if it only reads. Given the object `before`, the clause says what has changed."""
     if request.method not in _VERBS:
         return None
     sent = _decoded(request.body)
@@ -59,26 +61,29 @@ def of_request(request: Request, response: Response | None = None, before: Objec
     stored = {} if is_rejected or received.get("kind") == "Status" else received
     resource, namespace = collection_of(request.path)
     name, _, subresource = request.path.removeprefix(resource.path(namespace)).strip("/").partition("/")
-    own = before or ({} if subresource in ("binding", "eviction", "scale", "token") else stored or sent)
-    kind = _kinds().get(resource.everywhere) or (own.get("kind") != "DeleteOptions" and own.get("kind")) or resource.plural
+    # The bodies of these subresources have a kind of their own, such as Eviction, so they do not tell the target's kind.
+    subject = before or ({} if subresource in ("binding", "eviction", "scale", "token") else stored or sent)
+    kind = (
+        _kinds().get(resource.everywhere) or (subject.get("kind") != "DeleteOptions" and subject.get("kind")) or resource.plural
+    )
     target = named(kind, name or _name(stored) or _name(sent), namespace)
     if request.method == "DELETE" and not name:
-        write = Clause("delete", f"all {_plural(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
+        clause = Clause("delete", f"all {_plural(kind) if kind != resource.plural else kind}", namespace and f"in {namespace}")
     elif subresource == "binding":
-        write = Clause("bind", target, f"to {_at(sent, 'target', 'name')}")
+        clause = Clause("bind", target, f"to {_at(sent, 'target', 'name')}")
     elif subresource == "eviction":
-        write = Clause("evict", target)
+        clause = Clause("evict", target)
     elif subresource == "scale" and (replicas := _at(stored or sent, "spec", "replicas")) is not None:
-        write = Clause("scale", target, f"to {replicas}")
+        clause = Clause("scale", target, f"to {replicas}")
     elif before and stored and request.method in ("PUT", "PATCH") and subresource != "scale":
-        write = of_change(before, stored, kind)
+        clause = of_change(before, stored, kind)
     else:
-        write = Clause(_VERBS[request.method], f"the {subresource} of {target}" if subresource else target)
-    return write._replace(rejection=_rejection(response)) if response and is_rejected else write
+        clause = Clause(_VERBS[request.method], f"the {subresource} of {target}" if subresource else target)
+    return clause._replace(rejection=_rejection(response)) if response and is_rejected else clause
 
 
 def of_change(before: Object | None, after: Object | None, kind: str = "") -> Clause:
-    """Return the write that has turned an object into another. None stands for an absent object."""
+    """Describe the write that has turned `before` into `after`. None stands for an absent object."""
     value = after or before or {}
     kind = kind or value.get("kind", "object")
     target = named(kind, _name(value), _at(value, "metadata", "namespace") or "")
@@ -88,16 +93,18 @@ def of_change(before: Object | None, after: Object | None, kind: str = "") -> Cl
         return Clause("remove" if _at(before, "metadata", "deletionTimestamp") else "delete", target)
     changes = [*_changes(before, after, "")]
     for write, explained in _idioms(kind, target, before, after):
-        others = [each for each in changes if not each[0].startswith(explained)]
+        others = [change for change in changes if not change[0].startswith(explained)]
         return write._replace(detail=_words(write.detail, _fields(others)))
     if changes and all(path.partition(".")[0] == "status" for path, _, _ in changes):
-        return Clause("update", f"the status of {target}", _fields([(p.removeprefix("status."), *v) for p, *v in changes]))
+        status_changes = [(path.removeprefix("status."), old, new) for path, old, new in changes]
+        return Clause("update", f"the status of {target}", _fields(status_changes))
     return Clause("update", target, _fields(changes))
 
 
 def named(kind: str, name: str, namespace: str = "") -> str:
-    """Return an object as the documentation of Kubernetes calls it. The namespace `default` is omitted."""
-    return f"{'pod' if kind == 'Pod' else kind} {name if namespace in ('', 'default') else f'{namespace}/{name}'}"
+    """Format a kind and a name as Kubernetes' documentation does: "pod web-1". The namespace `default` is omitted."""
+    noun = "pod" if kind == "Pod" else kind
+    return f"{noun} {name}" if namespace in ("", "default") else f"{noun} {namespace}/{name}"
 
 
 def name_of(value: Object) -> str:
@@ -151,13 +158,16 @@ def _idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[t
     added = Clause("add", "finalizer {}", f"to {target}")
     removed = Clause("remove", "finalizer {}", f"from {target}")
     yield from _set_idioms(old, new, added, removed, "metadata.finalizers")
-    old, new = ([named(each["kind"], each["name"]) for each in owners or ()] for owners in both("metadata", "ownerReferences"))
+    old, new = ([named(owner["kind"], owner["name"]) for owner in owners or ()] for owners in both("metadata", "ownerReferences"))
     adopted = Clause("adopt", target, "for {}")
     released = Clause("release", target, "from {}")
     yield from _set_idioms(old, new, adopted, released, "metadata.ownerReferences")
     old, new = both("spec", "holderIdentity")
     if kind == "Lease" and (old or new):
-        yield Clause("renew" if old == new else "acquire" if new else "release", target), ("spec",)
+        if old == new:
+            yield Clause("renew", target), ("spec",)
+        else:
+            yield Clause("acquire" if new else "release", target), ("spec",)
     if kind in ("Pod", "Node") and _is_ready(before) != _is_ready(after):
         yield Clause("mark", target, "ready" if _is_ready(after) else "not ready"), ("status",)
 
@@ -165,20 +175,21 @@ def _idioms(kind: str, target: str, before: Object, after: Object) -> Iterator[t
 def _set_idioms(
     old: list[str], new: list[str], added: Clause, removed: Clause, field: str
 ) -> Iterator[tuple[Clause, tuple[str, ...]]]:
-    """Yield the write that has only added members to a list, or only removed some. They replace `{}` in it."""
-    more = [each for each in new if each not in old]
-    fewer = [each for each in old if each not in new]
-    if bool(more) != bool(fewer):
-        write, members = (added, listed(more)) if more else (removed, listed(fewer))
+    """Yield `added` if a list has only gained members, or `removed` if it has only lost some. They replace `{}` in the clause."""
+    gained = [member for member in new if member not in old]
+    lost = [member for member in old if member not in new]
+    if bool(gained) != bool(lost):
+        write, members = (added, listed(gained)) if gained else (removed, listed(lost))
         yield Clause(*[part.replace("{}", members) for part in write]), (field,)
 
 
 def _taints(node: Object) -> list[str]:
-    return [f"{each.get('key')}:{each.get('effect')}" for each in _at(node, "spec", "taints") or ()]
+    return [f"{taint.get('key')}:{taint.get('effect')}" for taint in _at(node, "spec", "taints") or ()]
 
 
 def _is_ready(value: Object) -> bool:
-    return any(each.get("type") == "Ready" and each.get("status") == "True" for each in _at(value, "status", "conditions") or ())
+    conditions = _at(value, "status", "conditions") or ()
+    return any(condition.get("type") == "Ready" and condition.get("status") == "True" for condition in conditions)
 
 
 def _changes(before: Any, after: Any, path: str) -> Iterator[tuple[str, Any, Any]]:
@@ -196,10 +207,13 @@ def _changes(before: Any, after: Any, path: str) -> Iterator[tuple[str, Any, Any
 
 
 def _members(value: Any) -> dict[str, Any] | None:
+    """Return the children of a map, or of a list with unique names or types. Return None for a value that is compared whole."""
     if value is None or isinstance(value, dict):
         return value or {}
-    for key in ("name", "type") if isinstance(value, list) else ():
-        members = {each[key]: each | {key: None} for each in value if isinstance(_at(each, key), str)}
+    if not isinstance(value, list):
+        return None
+    for key in ("name", "type"):
+        members = {item[key]: item | {key: None} for item in value if isinstance(_at(item, key), str)}
         if len(members) == len(value):
             return members
     return None
@@ -212,14 +226,16 @@ def _fields(changes: list[Any]) -> str:
 
 
 def _value(value: Any) -> str:
-    text = "none" if value is None else value if isinstance(value, str) and value else json.dumps(value)
+    if value is None:
+        return "none"
+    text = value if isinstance(value, str) and value else json.dumps(value)
     return text if len(text) <= VALUE_LENGTH_MAX else f"{text[:VALUE_LENGTH_MAX]}..."
 
 
 def _rejection(response: Response) -> str:
-    """Return the message of an error. That of a rejected eviction is always the same, and its cause names the budget."""
+    """Return the message of an error. For a rejected eviction that is generic, so return the cause, which names the budget."""
     causes = _at(response.body, "details", "causes") or ()
-    budgets = [each["message"] for each in causes if _at(each, "reason") == "DisruptionBudget" and "message" in each]
+    budgets = [cause["message"] for cause in causes if _at(cause, "reason") == "DisruptionBudget" and "message" in cause]
     return str(next(iter(budgets), None) or _at(response.body, "message") or f"status {response.code}")
 
 
@@ -228,7 +244,7 @@ def _kinds() -> dict[str, str]:
     """Return the built-in kinds by the paths of their collections."""
     from kubeproof.impl.apiserver.registry.kinds import KINDS
 
-    return {f"/{'apis' if each.group else 'api'}/{each.api_version}/{each.plural}": each.name for each in KINDS}
+    return {f"/{'apis' if kind.group else 'api'}/{kind.api_version}/{kind.plural}": kind.name for kind in KINDS}
 
 
 def _without_name(write: Clause) -> tuple[str, str, str, str]:

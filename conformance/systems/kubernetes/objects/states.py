@@ -1,4 +1,12 @@
-"""The states of a store. All of them share one set of versions, so a write costs the same however many objects there are."""
+"""A multi-version store of API objects, in which rules can read any recent state of a cluster.
+
+Copying the cluster at each write would be too slow. As in MVCC, `Store` keeps a chain of `Version`s for each object, with
+indexes by namespace, owner and node. `Objects` is a read-only snapshot, which skips the versions that are later than its
+number. So a write costs the same however many objects there are.
+
+`History` owns the store. A history that is built from logs may be incomplete: then a query raises `Unrecorded` instead of
+returning a wrong result.
+"""
 
 from __future__ import annotations
 
@@ -32,17 +40,18 @@ IN, OF, ON = "in", "of", "on"
 REPELS = "repels"
 """The index of bound pods with a required anti-affinity: by their node, and under "" if it is for a larger domain."""
 UNSETTLED = "unsettled"
-"""The index of the pods of each Job that run or have a finalizer. It may have thousands of others."""
+"""The index of a Job's pods that are unfinished or have a finalizer. The Job may have thousands of finished ones."""
 
 
 class Unrecorded(Exception):
-    """The history cannot tell. Its argument is the kind of which objects or writes may be missing."""
+    """A query needs data that the history may lack. The argument is the kind whose objects or writes may be missing."""
 
 
 class Version(Struct, gc=False):
-    """The write with a number, and the one before it under the same name.
+    """A numbered write, linked to the previous version of the object with the same name.
 
-    The object's `entries` in the indexes follow from its `traits`. An active pod is `counted` by its controller and readiness.
+    `entries` are the object's index entries. They are recomputed only when the `traits` on which they depend change. For an
+    active pod, `counted` is its key in `Store.active`: its controller and its readiness.
     """
 
     number: int
@@ -55,12 +64,12 @@ class Version(Struct, gc=False):
 
 
 class Store:
-    """The versions of all objects. It has every write; a subclass that may lack some says so in `require`."""
+    """The versions of all objects. This class assumes that it gets every write; a subclass with gaps overrides `require`."""
 
     def __init__(self) -> None:
         self.latest: defaultdict[str, dict[Key, Version]] = defaultdict(dict)
         self.keys: dict[tuple[str, str], Key] = {}
-        """By kind and UID."""
+        """The key of each object, by its kind and UID."""
         self.index: dict[Hashable, dict[Key, None]] = {}
         """By kind, index and value, the objects that have that value in any of their versions."""
         self.active: Counter[tuple[str, bool]] = Counter()
@@ -73,7 +82,7 @@ class Store:
         """Raise Unrecorded unless the versions of an object are known."""
 
     def add(self, number: int, write: Write) -> Version:
-        """Add the next version. If its object cannot be read, nothing has changed."""
+        """Add the next version. If a malformed object causes an exception, the store is unchanged."""
         _, kind, old, new = write[:4]
         latest = self.latest[kind]
         metadata = (new or old or {})["metadata"]
@@ -115,7 +124,7 @@ class Store:
                 del self.active[entry]
 
     def forget(self, version: Version) -> None:
-        """Forget what an object was before a version, since no state is that old any more."""
+        """Discard the predecessor of a version, and the index entries that only it needed."""
         previous = version.previous
         version.previous = None
         if previous is not None and previous.entries is version.entries:
@@ -123,12 +132,13 @@ class Store:
         write = version.write
         key = version.key
         latest = self.latest[write.kind]
-        for entry in previous.entries - version.entries if previous else ():
-            keys = self.index[entry]
-            if not any(entry in later.entries for later in chain_of(latest[key])):
-                del keys[key]
-            if not keys:
-                del self.index[entry]
+        if previous:
+            for entry in previous.entries - version.entries:
+                keys = self.index[entry]
+                if not any(entry in later.entries for later in chain_of(latest[key])):
+                    del keys[key]
+                if not keys:
+                    del self.index[entry]
         if write.new is None:
             self.keys.pop((write.kind, uid(write.value)), None)
             if latest[key] is version:
@@ -167,9 +177,10 @@ def _is_unsettled(kind: str, value: Object) -> bool:
 
 
 class Objects:
-    """The state of a store after so many writes, with `changes` that are only supposed. Kinds are named by their plural.
+    """A snapshot of a store after `number` writes, overlaid with hypothetical `changes`. Kinds are named by their plural.
 
-    Where logs may lack the result, a method raises Unrecorded. The narrowest one is the fastest, and the most often known.
+    A query raises Unrecorded if logs may lack part of its result. Prefer the narrowest query: it is the fastest, and the least
+    likely to hit a gap.
     """
 
     __slots__ = ("_changes", "_store", "number")
@@ -249,7 +260,7 @@ class Objects:
         return self._changed(kind, dict.fromkeys(map(key_of, values)))
 
     def with_(self, kind: str, values: Sequence[Object]) -> Objects:
-        """Return the state with some objects of a kind, which replace their namesakes."""
+        """Return the state with more objects of a kind, which replace those with the same names."""
         return self._changed(kind, {key_of(value): value for value in values})
 
     def _changed(self, kind: str, changes: Mapping[Key, Object | None]) -> Objects:

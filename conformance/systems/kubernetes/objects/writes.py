@@ -1,4 +1,9 @@
-"""A write: who has changed which object, and how."""
+"""`Write`, the record of one change to one API object: who made it, and the object before and after.
+
+Scripts, simulations, audit logs and tests of real components all convert what happens into writes, so that each rule has to be
+written only once. `actor_of` derives the writer's name, such as "replicaset-controller", from the user agent and user of a
+request.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +14,9 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object, is_d
 from kubeproof.impl.apiserver.messages import Request
 
 CREATES, BINDS, UPDATES, DELETES, REMOVES = "creates", "binds", "updates", "deletes", "removes"
-"""The changes of an object. Its deletion begins with DELETES, which may also end it. Otherwise REMOVES ends it."""
+"""The kinds of change. DELETES sets the deletion timestamp, or removes the object immediately. REMOVES removes an object that
+was already terminating.
+"""
 SCHEDULER = "kube-scheduler"
 KUBELET = "kubelet"
 MANAGERS = ("kube-controller-manager", "cloud-controller-manager")
@@ -46,7 +53,7 @@ class Write(NamedTuple):
 
     @property
     def value(self) -> Object:
-        """The object as it was last."""
+        """The new object, or the old one if the write removes it."""
         value = self.new or self.old
         assert value is not None
         return value
