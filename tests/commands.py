@@ -13,6 +13,8 @@ from pathlib import Path
 from subprocess import CompletedProcess
 from tempfile import TemporaryDirectory
 
+from tests.internal_errors import reject_internal_error
+
 FORKS = get_context("forkserver")
 FORKS.set_forkserver_preload(["tests.loaded_commands"])
 TIMEOUT_S = 300
@@ -32,7 +34,8 @@ def run(
             process.terminate()
             process.join()
         assert process.exitcode is not None
-        return CompletedProcess([*arguments], process.exitcode, Path(place, "1").read_text(), Path(place, "2").read_text())
+        done = CompletedProcess([*arguments], process.exitcode, Path(place, "1").read_text(), Path(place, "2").read_text())
+    return reject_internal_error(done)
 
 
 def _run(arguments: list[str], folder: str, variables: dict[str, str], place: str) -> None:

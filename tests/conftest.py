@@ -5,11 +5,19 @@ from __future__ import annotations
 import pytest
 from hypothesis import HealthCheck, settings
 
+from tests import internal_errors
 from tests.recorded import MISSING, TESTDATA
 
 # Several parts of the tests share two cores, so the time of an example says nothing about it.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("untimed")
+
+
+@pytest.fixture(scope="session", autouse=True)
+def fail_on_internal_errors():
+    with pytest.MonkeyPatch.context() as patch:
+        internal_errors.install(patch)
+        yield
 
 
 @pytest.fixture(scope="session")

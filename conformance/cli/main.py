@@ -7,6 +7,7 @@ runs, so that `kubeproof --help` starts fast.
 from __future__ import annotations
 
 import difflib
+import errno
 import os
 import sys
 from collections import UserDict
@@ -18,6 +19,7 @@ import click
 
 from kubeproof.conformance.cli.output import INTERNAL_ERROR
 from kubeproof.conformance.report.results import COLOURED, printable
+from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.terminal import escape_standard_streams
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -25,6 +27,18 @@ INVALID_USE = 3
 INTERRUPTED = 130
 READER_GONE = 141
 """The exit code that shells report after SIGPIPE. With 1 it would look like a violation."""
+WRITE_FAILURES = (
+    errno.ENOSPC,
+    errno.EDQUOT,
+    errno.EFBIG,
+    errno.EIO,
+    errno.EROFS,
+    errno.EACCES,
+    errno.EPERM,
+    errno.EBADF,
+    errno.EPIPE,
+)
+"""These errors come from the machine, such as a full disk, and are no bugs."""
 GROUPS = {
     "Your system": (
         *("init", "verify", "manifests", "operator", "conform", "check", "report", "record", "recorder", "schedule"),
@@ -58,11 +72,12 @@ def _run() -> int | None:
         code = INTERRUPTED
     except _ReaderGone:
         code = READER_GONE
-    except OSError as error:
-        click.echo(f"kubeproof: cannot write the results: {printable(str(error))}", err=True)
-        code = INTERNAL_ERROR
     except Exception as error:
-        click.echo(f"kubeproof: internal error, please report it: {type(error).__name__}: {printable(str(error))}", err=True)
+        if isinstance(error, OSError) and error.errno in WRITE_FAILURES:
+            message = f"cannot write the results: {error}"
+        else:
+            message = report_internal_error(error)
+        click.echo(f"kubeproof: {printable(message)}", err=True)
         code = INTERNAL_ERROR
     return code
 

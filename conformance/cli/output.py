@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple, cast
 
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.report.results import Lines, lines_for_people, printable
+from kubeproof.conformance.run.internal_errors import PREFIX, report_internal_error
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import names_of, requiring, substantiated, unmatched
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, exit_code
@@ -23,7 +24,6 @@ if TYPE_CHECKING:
     from kubeproof.conformance.workers.executor import Executor
 
 INTERNAL_ERROR = 4
-_OUR_BUG = "internal error, please report it: "
 
 
 def row(*cells: tuple[object, int]) -> str:
@@ -108,7 +108,7 @@ class Job(NamedTuple):
         except InvalidInput as error:
             return Result(self.subject, self.kind, Verdict.INVALID, message=str(error), seconds=time.perf_counter() - begun)
         except Exception as error:
-            return Result(self.subject, self.kind, Verdict.UNKNOWN, message=f"{_OUR_BUG}{_summary(error)}")
+            return Result(self.subject, self.kind, Verdict.UNKNOWN, message=report_internal_error(error))
 
 
 def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], lines: Lines) -> Iterator[Job]:
@@ -194,7 +194,7 @@ class Report:
             results = [*results, *map(self.print, unmatched([translate_id(name, own) for name in self.required], results))]
         for write, file in self.files:
             write(file, results)
-        has_failed = any(each.verdict is Verdict.UNKNOWN and each.message.startswith(_OUR_BUG) for each in results)
+        has_failed = any(each.verdict is Verdict.UNKNOWN and each.message.startswith(PREFIX) for each in results)
         return INTERNAL_ERROR if has_failed else exit_code(map(counted_as, results))
 
 
@@ -205,7 +205,3 @@ def counted_as(result: Result) -> Verdict:
         return Verdict.HOLDS
     misses_violation = expected == Verdict.VIOLATED and (result.kind == "mutant" or result.details.get("as_expected") is False)
     return Verdict.VIOLATED if result.verdict is Verdict.HOLDS and misses_violation else result.verdict
-
-
-def _summary(error: Exception) -> str:
-    return f"{type(error).__name__}: {' '.join(str(error).split())[:300]}"

@@ -7,9 +7,11 @@ import os
 import sys
 from contextlib import suppress
 
+from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.verdict import InvalidInput
 
 INVALID_USE = 3
+INTERNAL_ERROR = 4
 
 
 def main(words: list[str]) -> int:
@@ -28,6 +30,9 @@ def main(words: list[str]) -> int:
     except InvalidInput as error:
         _report(f"kubeproof envtest: {error}\n", suite)
         return INVALID_USE
+    except Exception as error:
+        _report(f"kubeproof envtest: {report_internal_error(error)}\n", suite)
+        return INTERNAL_ERROR
     return 0
 
 

@@ -20,6 +20,7 @@ from kubeproof.conformance.explore.channel import Channel
 from kubeproof.conformance.explore.interning import Interned
 from kubeproof.conformance.explore.system import Event, Local, Message, Model, Step
 from kubeproof.conformance.run.children import exit_with_parent
+from kubeproof.conformance.run.internal_errors import keep_traceback
 
 AT_ONCE = 32
 """The maximum number of queries that a process is given at once."""
@@ -217,7 +218,7 @@ class Askers:
             try:
                 answers: object = [_answer_with(answer, name) for answer in map(self._answer, queries)]
             except Exception as error:
-                answers = error
+                answers = keep_traceback(error)
             try:
                 parent.send(answers)
             except BrokenPipeError:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 
 from kubeproof.conformance.catalogue import model_of
 from kubeproof.conformance.explore.explorer import Exploration
+from kubeproof.conformance.run.internal_errors import keep_traceback
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.workers.executor import Executor, WorkerLost
@@ -37,7 +38,7 @@ class Ahead:
             try:
                 return subject, judge(subject, its_limits)
             except Exception as error:
-                return subject, error
+                return subject, keep_traceback(error)
 
         subjects = [*dict.fromkeys(subjects)]
         executor = executor or local_processes(len(subjects))

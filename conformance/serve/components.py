@@ -9,7 +9,6 @@ from random import Random
 from zoneinfo import ZoneInfo
 
 from kubeproof.conformance.serve.handler import Handler
-from kubeproof.conformance.serve.notes import note_error
 from kubeproof.conformance.systems.kubernetes.host.driver import Processes
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.cloud import Cloud
@@ -60,6 +59,7 @@ class Components(Processes):
     """Each component is a process of its own. `now` returns the time in seconds."""
 
     def __init__(self, components: Iterable[Start], handler: Handler, now: Callable[[], float]) -> None:
+        self._handler = handler
         self._changed = asyncio.Event()
         super().__init__(lambda request: handler.handle(request)[1], now, self._changed.set)
         for number, start in enumerate(components):
@@ -92,4 +92,4 @@ class Components(Processes):
         try:
             yield from super()._take_turn(name)
         except Exception as error:
-            note_error(self._running[name].user_agent, error)
+            self._handler.handle_crash(self._running[name].user_agent, error)

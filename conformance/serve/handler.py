@@ -170,6 +170,10 @@ class Handler:
         await self._has_failed.wait()
         self.require_intact()
 
+    def handle_crash(self, where: str, error: Exception) -> None:
+        """Report an exception in the reference's API server or in a component. The cluster keeps serving."""
+        note_error(where, error)
+
     def _advanced(self, operation: Operation[Response], results: Sequence[Result] | None, name: str) -> Response | Calls:
         """Take an operation to its end, or to its next calls."""
         try:
@@ -177,7 +181,7 @@ class Handler:
         except InvalidInput:  # the store also saves by itself, when much has changed
             raise
         except Exception as error:
-            note_error(name, error)
+            self.handle_crash(name, error)
             found = Response(500, internal_error(f"{type(error).__name__}: {error}").status())
         self._save()
         return found

@@ -6,10 +6,9 @@ import logging
 import os
 import select
 import sys
-import traceback
 from contextlib import suppress
-from pathlib import Path
 
+from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.terminal import escape
 
 LENGTH_MAX = select.PIPE_BUF
@@ -35,9 +34,7 @@ def note(text: str) -> None:
 
 def note_error(where: str, error: Exception) -> None:
     """Note an error that should not happen, with the place in the code."""
-    places = traceback.extract_tb(error.__traceback__)
-    place = f" ({Path(places[-1].filename).name}:{places[-1].lineno})" if places else ""
-    note(f"{where}: internal error, please report it: {type(error).__name__}: {error}{place}")
+    note(f"{where}: {report_internal_error(error)}")
 
 
 class Notes(logging.Handler):

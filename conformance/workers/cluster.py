@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 from uuid import uuid4
 
 from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.conformance.run.internal_errors import keep_traceback
 from kubeproof.conformance.run.unfinished import program_digest
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -160,7 +161,7 @@ class _Serving:
             tempfile.tempdir = str(folder)
             result = self._work(task)
         except Exception as error:
-            result = error
+            result = keep_traceback(error)
         written = {str(path): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
         shutil.rmtree(folder, ignore_errors=True)
         return result, written
@@ -214,8 +215,11 @@ class _Keeping:
 
     def call(self, method: str, *arguments: Any) -> Any:
         """Call a method of the object, which the first call makes: ray hides exceptions of constructors."""
-        if self._member is None:
-            self._place.prepare()
-            self._member = self._make(self._number)
-        results = getattr(self._member, method)(*arguments)
+        try:
+            if self._member is None:
+                self._place.prepare()
+                self._member = self._make(self._number)
+            results = getattr(self._member, method)(*arguments)
+        except Exception as error:
+            raise keep_traceback(error) from None
         return results if len(results) > 1 else results[0]

@@ -12,6 +12,7 @@ from multiprocessing.process import BaseProcess
 from typing import Any, TypeVar
 
 from kubeproof.conformance.run.children import exit_with_parent
+from kubeproof.conformance.run.internal_errors import keep_traceback
 from kubeproof.conformance.workers.executor import Executor, InProcess, WorkerLost
 from kubeproof.conformance.workers.pool import Pool
 
@@ -145,5 +146,5 @@ def _serve(work: Callable[[Any], Any], connection: Connection, inherited: Iterab
             try:
                 result = work(task)
             except Exception as error:
-                result = error
+                result = keep_traceback(error)
             connection.send(result)

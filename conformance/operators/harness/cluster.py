@@ -109,6 +109,11 @@ class _Handler(Handler):
         finally:
             ORIGIN.reset(token)
 
+    def handle_crash(self, where: str, error: Exception) -> None:
+        """Abort the test. If it continued, a bug of the reference would be blamed on the component under test."""
+        error.add_note(f"The reference crashed in: {where}")
+        raise error
+
 
 class Cluster:
     """The API server's timestamps follow real time, as the operator's do. The time of the components passes only by `jump`.

@@ -49,7 +49,6 @@ class InProcess:
         self._endpoint = endpoint
         flags = [word.removeprefix(STALE_LISTS) for word in command if word.startswith(STALE_LISTS)]
         self._stale_lists = ",".join(flags).split(",")
-        self._error = ""
         self._tasks: list[asyncio.Task[None]] = []
         self._is_running = asyncio.Event()
         self._is_running.set()
@@ -71,8 +70,8 @@ class InProcess:
         return 0.0
 
     def last_output(self) -> str:
-        """Return the error at which it has exited, or ""."""
-        return self._error
+        """Return its output, of which it has none."""
+        return ""
 
     def signal(self, number: signal.Signals) -> None:
         """Pause at SIGSTOP, and resume at SIGCONT."""
@@ -90,12 +89,12 @@ class InProcess:
 
     def _spawn(self, work: Coroutine[None, None, None]) -> None:
         self._tasks.append(asyncio.create_task(work))
-        self._tasks[-1].add_done_callback(self._exit_on_error)
+        self._tasks[-1].add_done_callback(self._report_crash)
 
-    def _exit_on_error(self, task: asyncio.Task[None]) -> None:
+    def _report_crash(self, task: asyncio.Task[None]) -> None:
+        """Let the harness raise the exception of a task: it is a bug of kubeproof, and no behaviour to compare."""
         if not task.cancelled() and (error := task.exception()):
-            self.exit_code = 1
-            self._error = repr(error)
+            self._endpoint.error = error
             self.kill()
 
     async def _run(self, component: Master) -> None:

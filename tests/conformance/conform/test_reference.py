@@ -8,8 +8,12 @@ from kubeproof.conformance.conform.differences import differences
 from kubeproof.conformance.conform.reference import reference_command
 from kubeproof.conformance.operators.harness.inputs import Fault, Point
 from kubeproof.conformance.operators.harness.replacement import read_options
+from kubeproof.conformance.operators.harness.server import Server
 from kubeproof.conformance.systems.kubernetes.objects.fields import node_of
+from kubeproof.impl.client.candidate import Candidate
+from kubeproof.impl.node import Kubelet
 from tests.conformance.conform.reference_runs import patch, pod, run, workload
+from tests.internal_errors import PLANTED
 
 SCALING = json.dumps(
     {
@@ -51,6 +55,16 @@ def test_each_fault_has_its_effect_on_the_reference(fault, creators):
     _, record, _ = run(SCALING, fault)
     assert record.reached != (None,)
     assert list_creators(record) == creators
+
+
+@pytest.mark.parametrize(("part", "method"), [(Candidate, "receive"), (Kubelet, "work"), (Server, "run")])
+def test_a_crash_of_the_reference_is_raised_instead_of_compared(monkeypatch, part, method):
+    def crash(*_):
+        raise KeyError(PLANTED)
+
+    monkeypatch.setattr(part, method, crash)
+    with pytest.raises(KeyError, match=PLANTED):
+        run.__wrapped__(SCALING)
 
 
 def test_a_stale_restart_needs_lists_of_any_version():
