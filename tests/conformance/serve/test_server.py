@@ -14,7 +14,7 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.tests.conformance.serve.server import Server, served
+from tests.conformance.serve.server import Server, served
 
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")

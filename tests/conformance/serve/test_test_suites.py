@@ -19,7 +19,7 @@ from kubeproof.conformance.cli.serve import serve
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.background import Cluster
 from kubeproof.conformance.serve.manifests import read_manifests
-from kubeproof.tests.conformance.serve import server
+from tests.conformance.serve import server
 
 DEFINITION = """
 apiVersion: apiextensions.k8s.io/v1
@@ -67,7 +67,7 @@ def test_a_command_gets_a_cluster_with_its_manifests(tmp_path: Path) -> None:
     (tmp_path / "notes.txt").write_text("no manifest")
     program = """
 import os, pathlib, sys
-from kubeproof.tests.conformance.serve.server import Cluster
+from tests.conformance.serve.server import Cluster
 cluster = Cluster(pathlib.Path(os.environ["KUBECONFIG"]))
 with cluster.client() as client:
     codes = [cluster.send(client, "GET", "/apis/example.com/v1/namespaces/shop/toys/ball")[0]]
@@ -165,7 +165,7 @@ def test_the_fixture(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text(CONFIG_MAP % "data: {b: c}")
     (tmp_path / "test_mine.py").write_text("""
 import os, pathlib, threading, pytest
-from kubeproof.tests.conformance.serve.server import Cluster
+from tests.conformance.serve.server import Cluster
 
 @pytest.mark.kubeproof_cluster("a.yaml", nodes=1)
 def test_with(kubeproof_cluster):

@@ -16,7 +16,7 @@ from kubeproof.conformance.serve.credentials import certificate
 from kubeproof.conformance.serve.destinations import Destinations
 from kubeproof.conformance.serve.webhook_client import RESPONSE_MAX, WebhookClient
 from kubeproof.impl.apiserver.webhook_calls import Call
-from kubeproof.tests.conformance.serve.mock_webhook import mock_webhook
+from tests.conformance.serve.mock_webhook import mock_webhook
 
 FAR = "192.0.2.1"
 NAMES = {"localhost": ["127.0.0.1"], "far.example": [FAR], "both.example": [FAR, "127.0.0.1"], "near.example": ["127.0.0.1"]}

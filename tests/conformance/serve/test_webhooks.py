@@ -14,10 +14,10 @@ pytest.importorskip("cryptography")
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
-from kubeproof.tests.conformance.serve.mock_webhook import mock_webhook
-from kubeproof.tests.conformance.serve.server import served
-from kubeproof.tests.impl.apiserver.admission.hooks import ALLOWED, REGISTRATION, add, convert, rule, timer, timers, webhook
-from kubeproof.tests.impl.apiserver.client import MAPS, in_default
+from tests.conformance.serve.mock_webhook import mock_webhook
+from tests.conformance.serve.server import served
+from tests.impl.apiserver.admission.hooks import ALLOWED, REGISTRATION, add, convert, rule, timer, timers, webhook
+from tests.impl.apiserver.client import MAPS, in_default
 
 POD = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "a", "image": "a"}]}}
 REPLICAS = {"metadata": {"name": "a"}, "spec": {"selector": {"matchLabels": {"a": "b"}}, "template": POD}}

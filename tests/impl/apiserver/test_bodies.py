@@ -3,7 +3,7 @@
 import pytest
 
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.tests.impl.apiserver.client import MAPS, MERGE, Client
+from tests.impl.apiserver.client import MAPS, MERGE, Client
 
 TWICE = '{"metadata": {"name": "a"}, "data": {"b": "1", "b": "2"}}'
 UNKNOWN = ('unknown field "metadata.colour"', 'unknown field "strange"')

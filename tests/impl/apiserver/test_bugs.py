@@ -10,8 +10,8 @@ import pytest
 from kubeproof.impl.apiserver.admission.service_addresses import repair
 from kubeproof.impl.apiserver.bugs import KNOWN_BUGS
 from kubeproof.impl.apiserver.server_endpoints import register
-from kubeproof.tests.impl.apiserver.client import in_default, names
-from kubeproof.tests.impl.apiserver.servers import Servers
+from tests.impl.apiserver.client import in_default, names
+from tests.impl.apiserver.servers import Servers
 
 MAPS, SECRETS, QUOTA, SERVICES = (in_default(each) for each in ("configmaps", "secrets", "resourcequotas", "services"))
 NAMESPACES = "/api/v1/namespaces"

@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from kubeproof.impl.apiserver.webhook_calls import Result
-from kubeproof.tests.impl.apiserver.admission.hooks import Hooked, convert, timer, timers
-from kubeproof.tests.impl.apiserver.client import NOW, events, names
+from tests.impl.apiserver.admission.hooks import Hooked, convert, timer, timers
+from tests.impl.apiserver.client import NOW, events, names
 
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 V1, V2 = "/apis/example.com/v1/timers", "/apis/example.com/v2/timers"

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from kubeproof.impl.apiserver.messages import Request
-from kubeproof.tests.impl.apiserver.client import MERGE, Client, causes, names
+from tests.impl.apiserver.client import MERGE, Client, causes, names
 
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 CLOCKS = "/apis/example.com/v1/namespaces/default/clocks"

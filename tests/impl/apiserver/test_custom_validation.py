@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from kubeproof.impl.apiserver.custom.formats import has_format
-from kubeproof.tests.impl.apiserver.client import MERGE, Client, causes, names
-from kubeproof.tests.impl.apiserver.test_custom_resources import CLOCKS, DEFINITIONS, definition
+from tests.impl.apiserver.client import MERGE, Client, causes, names
+from tests.impl.apiserver.test_custom_resources import CLOCKS, DEFINITIONS, definition
 
 TEXT, NUMBER = {"type": "string"}, {"type": "integer"}
 LONG = TEXT | {"minLength": 2}

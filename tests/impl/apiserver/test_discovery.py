@@ -12,8 +12,8 @@ from kubeproof.impl.apiserver.discovery import Discovery
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.strategy import Kind
 from kubeproof.impl.protobuf import as_data, read_fields
-from kubeproof.tests.impl.apiserver.test_custom_validation import TEXT, fields, serving, version
 from tests.impl.apiserver.client import Client
+from tests.impl.apiserver.test_custom_validation import TEXT, fields, serving, version
 
 AGGREGATED = {"Accept": "application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList,application/json"}
 DEFINITION = {

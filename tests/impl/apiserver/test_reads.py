@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from kubeproof.impl.apiserver.storage import ContinueToken
-from kubeproof.tests.impl.apiserver.client import MAPS, Client, causes, names
+from tests.impl.apiserver.client import MAPS, Client, causes, names
 
 
 @pytest.fixture

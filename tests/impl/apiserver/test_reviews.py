@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, causes
+from tests.impl.apiserver.client import Client, causes
 
 AUTHENTICATION, AUTHORIZATION = "/apis/authentication.k8s.io/v1", "/apis/authorization.k8s.io/v1"
 LOCAL = f"{AUTHORIZATION}/namespaces/default/localsubjectaccessreviews"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import MAPS, Client, names
+from tests.impl.apiserver.client import MAPS, Client, names
 
 NAMESPACES = "/api/v1/namespaces"
 

@@ -8,7 +8,7 @@ from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.authentication import VERIFIED_USER
 from kubeproof.impl.apiserver.settings import Settings
-from kubeproof.tests.impl.apiserver.client import MAPS, NOW, Client, causes, in_default
+from tests.impl.apiserver.client import MAPS, NOW, Client, causes, in_default
 
 RBAC = "/apis/rbac.authorization.k8s.io/v1/namespaces/default"
 POD = {"metadata": {"name": "a"}, "spec": {"containers": [{"name": "a", "image": "a", "securityContext": {"privileged": True}}]}}

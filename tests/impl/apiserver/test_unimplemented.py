@@ -11,7 +11,7 @@ from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.schema import type_of
 from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
-from kubeproof.tests.impl.apiserver.client import Client, in_default
+from tests.impl.apiserver.client import Client, in_default
 
 BY_RESOURCE = {kind.resource: kind for kind in KINDS}
 CONTAINERS = {"containers": [{"name": "a", "image": "a"}]}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import MAPS, NOW, Client, events
+from tests.impl.apiserver.client import MAPS, NOW, Client, events
 
 
 @pytest.fixture

@@ -18,7 +18,7 @@ from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.store import Server
 from kubeproof.impl.store.records import Event
 from kubeproof.impl.store.requests import RangeRequest
-from kubeproof.tests.impl.apiserver.client import MAPS, NOW, Client, events, names
+from tests.impl.apiserver.client import MAPS, NOW, Client, events, names
 
 
 def change(store: Server, random: Random) -> tuple[Event, ...]:

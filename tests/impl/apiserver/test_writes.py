@@ -11,7 +11,7 @@ from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import Request as StoreRequest
 from kubeproof.impl.store.requests import Response as StoreResponse
 from kubeproof.impl.store.requests import TxnRequest
-from kubeproof.tests.impl.apiserver.client import MAPS, Client, causes, names
+from tests.impl.apiserver.client import MAPS, Client, causes, names
 
 KEEP = {"finalizers": ["example.com/keep"]}
 

@@ -10,8 +10,8 @@ from kubeproof.impl.client.controller import Controller, Watched, Work
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import CONFIG_MAPS
 from kubeproof.impl.client.view import Key, View, key_of
-from kubeproof.tests.impl.apiserver.client import MAPS
-from kubeproof.tests.impl.apiserver.servers import Servers
+from tests.impl.apiserver.client import MAPS
+from tests.impl.apiserver.servers import Servers
 
 
 def look(_view: View, _memory: None, _key: Key, _now: float) -> Work:

@@ -9,8 +9,8 @@ import pytest
 from kubeproof.impl.cloud.bugs import KNOWN_BUGS, Bugs
 from kubeproof.impl.cloud.cloud import Behaviour
 from kubeproof.impl.cloud.resources import Route
-from kubeproof.tests.impl.cloud.test_controllers import NEW, WEB
-from kubeproof.tests.impl.cloud.world import NODES, SERVICES, World, instance
+from tests.impl.cloud.test_controllers import NEW, WEB
+from tests.impl.cloud.world import NODES, SERVICES, World, instance
 
 
 def balancers_without_finalizer(bugs: Bugs) -> bool:

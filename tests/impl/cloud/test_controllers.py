@@ -9,7 +9,7 @@ import pytest
 from kubeproof.impl.cloud.cloud import Behaviour
 from kubeproof.impl.cloud.resources import Route
 from kubeproof.impl.cloud.taints import SHUTDOWN, UNINITIALIZED
-from kubeproof.tests.impl.cloud.world import MERGE, NODES, SERVICES, World, instance
+from tests.impl.cloud.world import MERGE, NODES, SERVICES, World, instance
 
 NEW = {"taints": [{"key": UNINITIALIZED, "value": "true", "effect": "NoSchedule"}]}
 WEB = {"metadata": {"name": "web"}, "spec": {"type": "LoadBalancer", "ports": [{"port": 80}]}}

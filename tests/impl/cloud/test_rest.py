@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from kubeproof.impl.cloud.calls import Change
 from kubeproof.impl.cloud.cloud import Behaviour
-from kubeproof.tests.impl.cloud.world import MERGE, NODES, SERVICES, World
+from tests.impl.cloud.world import MERGE, NODES, SERVICES, World
 
 NAMES = st.sampled_from(["a", "b"])
 CALLS = [each.__name__ for each in Change.__args__]

@@ -9,7 +9,7 @@ import pytest
 from kubeproof.impl.cloud.cloud import Behaviour
 from kubeproof.impl.cloud.resources import Disk
 from kubeproof.impl.cloud.volumes import ATTACHMENTS, OUT_OF_SERVICE, UNMOUNT_MAX_S
-from kubeproof.tests.impl.cloud.world import MERGE, NODES, World
+from tests.impl.cloud.world import MERGE, NODES, World
 
 DEFAULT = "/api/v1/namespaces/default"
 

@@ -12,7 +12,7 @@ from kubeproof.impl.controllers.autoscaler_metrics import USAGE
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.replica_set import replica_set
-from kubeproof.tests.impl.controllers.bench import MINUTE, Bench, conditions, names, workload
+from tests.impl.controllers.bench import MINUTE, Bench, conditions, names, workload
 
 HPA, TARGET = "HorizontalPodAutoscaler", {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}
 HALF, TEN = {"type": "Utilization", "averageUtilization": 50}, {"type": "AverageValue", "averageValue": "10"}

@@ -11,7 +11,7 @@ from kubeproof.impl.controllers.cron_job import SCHEDULED, cron_job
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.options import TimeZones, no_time_zones
-from kubeproof.tests.impl.controllers.bench import MINUTE, Bench, names, template
+from tests.impl.controllers.bench import MINUTE, Bench, names, template
 
 
 def ticking(image: str = "app", zones: TimeZones = ZoneInfo, fixes: Fixes = NO_FIXES, **spec: Any) -> Bench:

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kubeproof.impl.controllers.daemon_set import DAEMON_SET
-from kubeproof.tests.impl.controllers.bench import Bench, new_image, workload
+from tests.impl.controllers.bench import Bench, new_image, workload
 
 TAINT = "example.com/full"
 

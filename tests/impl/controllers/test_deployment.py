@@ -9,7 +9,7 @@ import pytest
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.replica_set import replica_set
-from kubeproof.tests.impl.controllers.bench import Bench, conditions, names, new_image, workload
+from tests.impl.controllers.bench import Bench, conditions, names, new_image, workload
 
 REVISION, HISTORY = "deployment.kubernetes.io/revision", "deployment.kubernetes.io/revision-history"
 

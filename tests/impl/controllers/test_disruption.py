@@ -11,7 +11,7 @@ from kubeproof.impl.client.requests import REPLICA_SETS
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.disruption import DISRUPTION
 from kubeproof.impl.controllers.replica_set import replica_set
-from kubeproof.tests.impl.controllers.bench import PATHS, Bench, conditions, workload
+from tests.impl.controllers.bench import PATHS, Bench, conditions, workload
 from tests.impl.controllers.world import World
 
 SELECTOR = {"matchLabels": {"app": "web"}}

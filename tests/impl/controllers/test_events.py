@@ -6,7 +6,7 @@ import pytest
 
 from kubeproof.impl.client.reports import BURST
 from kubeproof.impl.controllers import all_controllers
-from kubeproof.tests.impl.controllers.bench import PATHS, Bench, names, new_image, template, workload
+from tests.impl.controllers.bench import PATHS, Bench, names, new_image, template, workload
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
 

@@ -10,7 +10,7 @@ from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.job_indexes import parse_indexes, shown_indexes
 from kubeproof.impl.controllers.job_pods import Backoff
 from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
-from kubeproof.tests.impl.controllers.bench import Bench, conditions, names
+from tests.impl.controllers.bench import Bench, conditions, names
 
 INDEX = "batch.kubernetes.io/job-completion-index"
 COMPLETE = {"SuccessCriteriaMet": "True CompletionsReached", "Complete": "True CompletionsReached"}

@@ -15,8 +15,8 @@ from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
-from kubeproof.tests.impl.controllers.bench import MINUTE, Bench, names, new_image, template, workload
-from kubeproof.tests.impl.controllers.test_stateful_set import CLAIM
+from tests.impl.controllers.bench import MINUTE, Bench, names, new_image, template, workload
+from tests.impl.controllers.test_stateful_set import CLAIM
 
 REPLICA_SET = replica_set(AS_RELEASED)
 STATEFUL_SET = stateful_set(AS_RELEASED)

@@ -10,7 +10,7 @@ from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.deletion_order import by_loss
 from kubeproof.impl.controllers.replica_set import replica_set, replication_controller
-from kubeproof.tests.impl.controllers.bench import Bench, conditions, names, template, workload
+from tests.impl.controllers.bench import Bench, conditions, names, template, workload
 
 NOW = 1_800_000_000
 

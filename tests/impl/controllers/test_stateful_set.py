@@ -9,7 +9,7 @@ import pytest
 from kubeproof.impl.controllers.bugs import NO_BUGS
 from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.stateful_set import stateful_set
-from kubeproof.tests.impl.controllers.bench import Bench, names, new_image, workload
+from tests.impl.controllers.bench import Bench, names, new_image, workload
 
 CLAIM = {
     "metadata": {"name": "data"},

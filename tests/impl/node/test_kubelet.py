@@ -11,7 +11,7 @@ from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.storage import update
 from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.node.bugs import KNOWN_BUGS, Bugs
-from kubeproof.tests.impl.node.world import LEASES, NODES, PODS, World
+from tests.impl.node.world import LEASES, NODES, PODS, World
 
 # ---- heartbeats
 

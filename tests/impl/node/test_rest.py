@@ -6,7 +6,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kubeproof.impl.node.machine import Machine
-from kubeproof.tests.impl.node.world import World
+from tests.impl.node.world import World
 
 NAMES = st.sampled_from(["a", "b", "c"])
 EVENTS = st.one_of(

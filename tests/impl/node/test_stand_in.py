@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.impl.node.scripts import outcome
 from kubeproof.impl.node.stand_in import Rule, StandIn
-from kubeproof.tests.impl.node.world import PODS, World
+from tests.impl.node.world import PODS, World
 
 JOB = {"labels": {"batch.kubernetes.io/job-name": "work"}}
 HOOK = {"annotations": {"helm.sh/hook": "test"}}

@@ -11,7 +11,7 @@ from kubeproof.conformance.operators.harness.faults import describe, second_faul
 from kubeproof.conformance.operators.harness.inputs import AT_WRITES, Fault, FaultKind, OperatorTest, Point
 from kubeproof.conformance.operators.harness.record import OPERATOR, Record
 from kubeproof.conformance.operators.harness.runner import Harness
-from kubeproof.tests.conformance.operators.harness.widgets import (
+from tests.conformance.operators.harness.widgets import (
     CREATE,
     DELETE,
     GROW,

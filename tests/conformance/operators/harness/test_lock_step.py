@@ -17,7 +17,7 @@ from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.harness.server import Origin
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.client.requests import create
-from kubeproof.tests.conformance.operators.harness.widgets import (
+from tests.conformance.operators.harness.widgets import (
     COMMAND,
     CREATE,
     DELETE,

@@ -20,8 +20,8 @@ from kubeproof.conformance.operators.harness.inputs import Fault
 from kubeproof.conformance.operators.harness.pod import Runtime
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.run.verdict import InvalidInput
-from kubeproof.tests.conformance.operators.harness import widgets
-from kubeproof.tests.conformance.operators.harness.widgets import Counts, operator, run
+from tests.conformance.operators.harness import widgets
+from tests.conformance.operators.harness.widgets import Counts, operator, run
 
 DATABASE_OPERATOR = (sys.executable, "-S", str(Path(__file__).with_name("database_operator.py")))
 DATABASE = f"5432={shlex.join(DATABASE_OPERATOR)} database"

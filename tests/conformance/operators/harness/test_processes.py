@@ -18,7 +18,7 @@ from kubeproof.conformance.operators.harness.environment import launch
 from kubeproof.conformance.operators.harness.pod import Host
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import Certificate
-from kubeproof.tests.conformance.operators.harness.widgets import COMMAND, Counts, operator, run
+from tests.conformance.operators.harness.widgets import COMMAND, Counts, operator, run
 
 FORKS = """
 import os, signal, sys, time
@@ -35,7 +35,7 @@ time.sleep(600)
 """
 HARNESS = """
 import sys
-from kubeproof.tests.conformance.operators.harness.widgets import operator, run
+from tests.conformance.operators.harness.widgets import operator, run
 run(operator(command=tuple(sys.argv[1:])))
 """
 

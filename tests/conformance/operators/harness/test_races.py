@@ -10,7 +10,7 @@ from kubeproof.conformance.operators.harness.races import list_races
 from kubeproof.conformance.operators.harness.record import OPERATOR, OTHER_PARTY, Ending, Key, Record, RecordedRequest
 from kubeproof.conformance.operators.harness.runner import Harness
 from kubeproof.conformance.operators.harness.silence import Silence
-from kubeproof.tests.conformance.operators.harness.widgets import (
+from tests.conformance.operators.harness.widgets import (
     CREATE,
     DELETE,
     GROW,

@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.conformance.operators.harness.inputs import Step
 from kubeproof.conformance.operators.harness.record import Key
-from kubeproof.tests.conformance.operators.harness.widgets import CREATE, WIDGET, Counts, operator, run
+from tests.conformance.operators.harness.widgets import CREATE, WIDGET, Counts, operator, run
 
 SERVICE = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "a"}}
 CREATE_SERVICE = Step("create", SERVICE | {"spec": {"type": "ClusterIP", "ports": [{"port": 80}]}})

@@ -10,7 +10,7 @@ from typing import Any
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.webhook_calls import Call, Calls, Result, Webhooks, until_calls
-from kubeproof.tests.impl.apiserver.client import Client
+from tests.impl.apiserver.client import Client
 
 REGISTRATION = "/apis/admissionregistration.k8s.io/v1"
 ALLOWED = {"allowed": True}

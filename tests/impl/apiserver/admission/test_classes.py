@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, in_default
+from tests.impl.apiserver.client import Client, in_default
 
 CLAIMS = in_default("persistentvolumeclaims")
 CLASSES = "/apis/storage.k8s.io/v1/storageclasses"

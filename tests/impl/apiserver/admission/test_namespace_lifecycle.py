@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kubeproof.tests.impl.apiserver.client import MAPS, Client, causes
+from tests.impl.apiserver.client import MAPS, Client, causes
 
 NAMESPACES = "/api/v1/namespaces"
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, in_default
+from tests.impl.apiserver.client import Client, in_default
 
 PODS, NODES = in_default("pods"), "/api/v1/nodes"
 RUNTIMES = "/apis/node.k8s.io/v1/runtimeclasses"

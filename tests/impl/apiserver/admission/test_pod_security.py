@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from kubeproof.impl.apiserver.admission.pod_security_standards import violations
-from kubeproof.tests.impl.apiserver.client import MERGE, Client, in_default
+from tests.impl.apiserver.client import MERGE, Client, in_default
 
 LABEL, DEFAULT, PODS = "pod-security.kubernetes.io/", "/api/v1/namespaces/default", in_default("pods")
 SAFE = {

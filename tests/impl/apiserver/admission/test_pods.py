@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, in_default
+from tests.impl.apiserver.client import Client, in_default
 
 ACCOUNTS, PODS = in_default("serviceaccounts"), in_default("pods")
 CLASSES = "/apis/scheduling.k8s.io/v1/priorityclasses"

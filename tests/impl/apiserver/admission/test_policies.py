@@ -10,8 +10,8 @@ import pytest
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
-from kubeproof.tests.impl.apiserver.admission.hooks import REGISTRATION, Hooked, rule, webhook
-from kubeproof.tests.impl.apiserver.client import MAPS, NOW, Client, causes, rejections
+from tests.impl.apiserver.admission.hooks import REGISTRATION, Hooked, rule, webhook
+from tests.impl.apiserver.client import MAPS, NOW, Client, causes, rejections
 
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 TEMPLATE = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "a", "image": "a"}]}}

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, in_default
+from tests.impl.apiserver.client import Client, in_default
 
 QUOTA, POD = in_default("resourcequotas"), in_default("pods")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kubeproof.tests.impl.apiserver.client import Client, in_default
+from tests.impl.apiserver.client import Client, in_default
 
 SERVICES = in_default("services")
 PORTS = [{"port": 80}]

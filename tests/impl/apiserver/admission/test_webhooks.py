@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from kubeproof.impl.apiserver.webhook_calls import Result
-from kubeproof.tests.impl.apiserver.admission.hooks import ALLOWED, REGISTRATION, Hooked, add, patch, rule, webhook
-from kubeproof.tests.impl.apiserver.client import MAPS, MERGE, Client, in_default, rejections
+from tests.impl.apiserver.admission.hooks import ALLOWED, REGISTRATION, Hooked, add, patch, rule, webhook
+from tests.impl.apiserver.client import MAPS, MERGE, Client, in_default, rejections
 
 MAP = {"metadata": {"name": "a"}, "data": {"k": ""}}
 POD = {"metadata": {"labels": {"a": "b"}}, "spec": {"containers": [{"name": "a", "image": "a"}]}}

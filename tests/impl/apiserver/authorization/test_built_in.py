@@ -10,7 +10,7 @@ from typing import Any
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.authorization.built_in import AUTOUPDATE
-from kubeproof.tests.impl.apiserver.client import Client
+from tests.impl.apiserver.client import Client
 from tests.recorded import TESTDATA, needs_recordings
 
 RBAC = "/apis/rbac.authorization.k8s.io/v1"

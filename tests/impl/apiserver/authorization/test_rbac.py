@@ -8,7 +8,7 @@ import pytest
 
 from kubeproof.impl.apiserver.access import OPEN, Access, digest
 from kubeproof.impl.apiserver.bugs import AS_RELEASED
-from kubeproof.tests.impl.apiserver.client import MAPS, Client, in_default
+from tests.impl.apiserver.client import MAPS, Client, in_default
 
 GROUP = "rbac.authorization.k8s.io"
 RBAC = f"/apis/{GROUP}/v1"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import MAPS, Client
+from tests.impl.apiserver.client import MAPS, Client
 
 JSON, MERGE, STRATEGIC = [f"application/{name}-patch+json" for name in ("json", "merge", "strategic-merge")]
 

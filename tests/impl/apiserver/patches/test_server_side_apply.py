@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from kubeproof.tests.impl.apiserver.client import MAPS, Client
+from tests.impl.apiserver.client import MAPS, Client
 
 APPLY = {"Content-Type": "application/apply-patch+yaml"}
 SERVICES, NODES = "/api/v1/namespaces/default/services", "/api/v1/nodes"

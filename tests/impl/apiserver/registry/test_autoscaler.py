@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, rejections
+from tests.impl.apiserver.client import Client, rejections
 
 PATH = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers"
 WEB = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from kubeproof.impl.apiserver.access import Access
-from kubeproof.tests.impl.apiserver.client import MERGE, Client
+from tests.impl.apiserver.client import MERGE, Client
 
 REQUESTS, RBAC = "/apis/certificates.k8s.io/v1/certificatesigningrequests", "/apis/rbac.authorization.k8s.io/v1"
 

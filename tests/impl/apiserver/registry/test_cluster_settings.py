@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import MERGE, Client, causes, rejections
+from tests.impl.apiserver.client import MERGE, Client, causes, rejections
 
 RUNTIMES = "/apis/node.k8s.io/v1/runtimeclasses"
 SERVICES = "/apis/apiregistration.k8s.io/v1/apiservices"

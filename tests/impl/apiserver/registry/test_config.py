@@ -6,7 +6,7 @@ from base64 import b64encode
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, causes, in_default, rejections
+from tests.impl.apiserver.client import Client, causes, in_default, rejections
 
 
 def encoded(text):

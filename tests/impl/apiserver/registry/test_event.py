@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, causes, names
+from tests.impl.apiserver.client import Client, causes, names
 
 CORE, NEW = "/api/v1/namespaces/default/events", "/apis/events.k8s.io/v1/namespaces/default/events"
 POD = {"kind": "Pod", "namespace": "default", "name": "web"}

@@ -8,8 +8,8 @@ from kubeproof.impl.apiserver.custom.definition import CUSTOM_RESOURCE_DEFINITIO
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.registry.pod_binding import BINDING
 from kubeproof.impl.apiserver.registry.reviews import REVIEWS
-from kubeproof.tests.impl.apiserver.client import Client
-from kubeproof.tests.impl.apiserver.registry.test_certificate_signing_request import SPEC as SIGNING_REQUEST
+from tests.impl.apiserver.client import Client
+from tests.impl.apiserver.registry.test_certificate_signing_request import SPEC as SIGNING_REQUEST
 
 POD = {"containers": [{"name": "a", "image": "a"}]}
 TEMPLATE = {"metadata": {"labels": {"app": "web"}}, "spec": POD}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import rejections
+from tests.impl.apiserver.client import rejections
 
 INGRESSES = "/apis/networking.k8s.io/v1/namespaces/default/ingresses"
 CLASSES = "/apis/networking.k8s.io/v1/ingressclasses"

@@ -6,7 +6,7 @@ from copy import deepcopy
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, causes, rejections
+from tests.impl.apiserver.client import Client, causes, rejections
 
 TEMPLATES, PODS = "/api/v1/namespaces/default/podtemplates", "/api/v1/namespaces/default/pods"
 MAIN = {"name": "a", "image": "a:1"}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, rejections
+from tests.impl.apiserver.client import Client, rejections
 
 GROUP = "/apis/rbac.authorization.k8s.io/v1"
 ROLES, CLUSTER_ROLES = f"{GROUP}/namespaces/default/roles", f"{GROUP}/clusterroles"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, causes, in_default, rejections
+from tests.impl.apiserver.client import Client, causes, in_default, rejections
 
 SERVICES = in_default("services")
 WEB = {"ports": [{"port": 80}]}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kubeproof.tests.impl.apiserver.client import Client, rejections
+from tests.impl.apiserver.client import Client, rejections
 
 POD = {"containers": [{"name": "a", "image": "a"}]}
 TEMPLATES, VOLUMES = "/api/v1/namespaces/default/podtemplates", "/api/v1/persistentvolumes"

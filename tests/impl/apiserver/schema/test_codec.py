@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.schema import NotDecodable, decode, encode, load, parse, type_of
-from kubeproof.tests.impl.apiserver.schema.values import JSON_VALUES, values
+from tests.impl.apiserver.schema.values import JSON_VALUES, values
 
 TYPED = [kind for kind in KINDS if type_of(kind.api_version, kind.name)]
 
