@@ -1,4 +1,11 @@
-"""Rules about StatefulSets and DaemonSets, whose pods have an ordinal or a node of their own."""
+"""Rules about StatefulSets and DaemonSets, whose pods have a stable identity: an ordinal, or a node.
+
+For StatefulSets they cover ordered creation and deletion, rolling updates with a partition, and the retention of claims. For
+DaemonSets they cover one pod per eligible node, maxSurge and maxUnavailable. Each decorated function is one rule (see rule.py).
+
+A controller may act on a stale informer cache. So most rules define an inner `check` for one version of the workload, and
+accept the write if it passes for any version that the cache could hold (`any_of`).
+"""
 
 from __future__ import annotations
 
@@ -58,7 +65,9 @@ on_daemon = partial(
 
 
 def _rolling(workload: Object) -> Object:
-    return at(workload, "spec", "updateStrategy", "rollingUpdate") or {} if _rolls(workload) else {}
+    if not _rolls(workload):
+        return {}
+    return at(workload, "spec", "updateStrategy", "rollingUpdate") or {}
 
 
 def _rolls(workload: Object) -> bool:
@@ -70,15 +79,18 @@ def _revision(pod: Object) -> str:
 
 
 def _latest_revisions(workload: Object, history: History) -> set[str]:
-    """Return the revisions that pods of a workload's template are labeled with. Admission may change all else in a pod."""
+    """Return the revision labels that mark a pod as having the workload's current template.
+
+    Pods are compared by this label, because admission may change anything else in them.
+    """
     revisions = history.controlled_versions(REVISIONS, uid(workload))
-    equal = [found for found in revisions if template_of(found["data"]) == template_of(workload)]
-    if not equal:  # the controller finds a revision by its name even if it has lost it (history.CreateControllerRevision)
-        others = (found for state in history.recent(REVISIONS) for found in state.all(REVISIONS, namespace(workload)))
-        equal = [found for found in others if template_of(found.get("data", {})) == template_of(workload)]
+    matching = [revision for revision in revisions if template_of(revision["data"]) == template_of(workload)]
+    if not matching:  # the controller finds a revision by its name even if it has lost it (history.CreateControllerRevision)
+        others = (revision for state in history.recent(REVISIONS) for revision in state.all(REVISIONS, namespace(workload)))
+        matching = [revision for revision in others if template_of(revision.get("data", {})) == template_of(workload)]
     # A controller that is older than its API server omits new fields from a revision.
-    latest = equal or sorted(revisions, key=lambda found: found["revision"])[-1:]
-    return {_revision(found) or name(found) for found in latest}
+    latest = matching or sorted(revisions, key=lambda revision: revision["revision"])[-1:]
+    return {_revision(revision) or name(revision) for revision in latest}
 
 
 def _ordinal(pod: Object) -> int:
@@ -116,18 +128,19 @@ def ordinals_start_in_order(write: Write, history: History) -> Finding:
     ordinal = _ordinal(write.value)
     now = history.now + history.skew_s
 
-    def check(found: Object) -> Finding:
-        wanted = _wanted(found)
+    def check(stateful_set: Object) -> Finding:
+        wanted = _wanted(stateful_set)
         if ordinal not in wanted:
-            return Violation(f"one of {len(wanted)} ordinals from {wanted.start} on", ordinal, found)
-        if ordinal == wanted.start or not _is_ordered(found):
+            return Violation(f"one of {len(wanted)} ordinals from {wanted.start} on", ordinal, stateful_set)
+        if ordinal == wanted.start or not _is_ordered(stateful_set):
             return True
-        available = {_ordinal(pod) for pod in history.controlled_versions("pods", owner) if is_available(pod, found, now)}
+        available = {_ordinal(pod) for pod in history.controlled_versions("pods", owner) if is_available(pod, stateful_set, now)}
+        # For the direct predecessor, a stale cache is no excuse.
         fresh = (pod for state in history.fresh("pods") for pod in state.controlled("pods", owner))
-        if not any(_ordinal(pod) == ordinal - 1 and is_available(pod, found, now) for pod in fresh):
+        if not any(_ordinal(pod) == ordinal - 1 and is_available(pod, stateful_set, now) for pod in fresh):
             available.discard(ordinal - 1)
         missing = sorted({*range(wanted.start, ordinal)} - available)
-        return expect(not missing, "available predecessors", f"the unavailable ordinals {missing}", found)
+        return expect(not missing, "available predecessors", f"the unavailable ordinals {missing}", stateful_set)
 
     return any_of(map(check, reversed(history.versions("statefulsets", owner))))
 
@@ -142,46 +155,46 @@ def ordinals_end_in_order(write: Write, history: History) -> Finding:
         return None
     deleted = own_deletions(write, history)
 
-    def check(found: Object, cache: list[Object]) -> Finding:
+    def check(stateful_set: Object, cache: list[Object]) -> Finding:
         # A state from before the controller's own deletions justifies nothing.
         pods = {_ordinal(pod): known for pod in cache if (known := deleted.get(uid(pod), pod))}
-        wanted = _wanted(found)
+        wanted = _wanted(stateful_set)
         now = history.now + history.skew_s
-        unavailable = {other for other in wanted if not is_available(pods.get(other), found, now)}
+        unavailable = {other for other in wanted if not is_available(pods.get(other), stateful_set, now)}
         if ordinal in wanted:
-            return _check_update(found, pods, unavailable, write.value, history)
+            return _check_update(stateful_set, pods, unavailable, write.value, history)
         blocking = unavailable | {other for other in pods.keys() - wanted if other > ordinal}
-        if not is_available(pods.get(ordinal), found, now):
+        if not is_available(pods.get(ordinal), stateful_set, now):
             blocking |= {other for other, pod in pods.items() if other != ordinal and not is_healthy(pod)}
         expected = "no higher surplus pod, and no unavailable one"
-        return expect(not blocking or not _is_ordered(found), expected, f"the ordinals {sorted(blocking)}", found)
+        return expect(not blocking or not _is_ordered(stateful_set), expected, f"the ordinals {sorted(blocking)}", stateful_set)
 
     versions = reversed(history.versions("statefulsets", owner))
-    return any_of(check(found, cache) for found in versions for cache in history.recent_controlled("pods", owner))
+    return any_of(check(stateful_set, cache) for stateful_set in versions for cache in history.recent_controlled("pods", owner))
 
 
-def _check_update(found: Object, pods: dict[int, Object], unavailable: set[int], pod: Object, history: History) -> Finding:
+def _check_update(stateful_set: Object, pods: dict[int, Object], unavailable: set[int], pod: Object, history: History) -> Finding:
     """Expect that a pod is the next one of a StatefulSet's rolling update."""
     ordinal = _ordinal(pod)
-    wanted = _wanted(found)
-    latest = _latest_revisions(found, history)
-    if not _rolls(found):
-        return Violation("no update with the strategy OnDelete", "one", found)
-    if ordinal not in _updated(found):
-        return Violation(f"an update from the ordinal {_updated(found).start} on", ordinal, found)
+    wanted = _wanted(stateful_set)
+    latest = _latest_revisions(stateful_set, history)
+    if not _rolls(stateful_set):
+        return Violation("no update with the strategy OnDelete", "one", stateful_set)
+    if ordinal not in _updated(stateful_set):
+        return Violation(f"an update from the ordinal {_updated(stateful_set).start} on", ordinal, stateful_set)
     if _revision(pod) in latest:
-        return Violation("a pod of an old revision", _revision(pod), found)
-    limit = _rolling(found).get("maxUnavailable")
+        return Violation("a pod of an old revision", _revision(pod), stateful_set)
+    limit = _rolling(stateful_set).get("maxUnavailable")
     higher = range(ordinal + 1, wanted.stop)
-    if limit and ordinal in unavailable and not _is_ordered(found):
+    if limit and ordinal in unavailable and not _is_ordered(stateful_set):
         return True  # a broken pod does not wait for its turn (kubernetes#137666)
     blocking = {other for other in higher if other in pods and is_active(pods[other]) and _revision(pods[other]) not in latest}
-    if _is_ordered(found):
+    if _is_ordered(stateful_set):
         blocking |= pods.keys() - wanted
     # A controller without the feature gate MaxUnavailableStatefulSet ignores the limit.
     if not limit or len(unavailable) >= max(1, pods_of(limit, len(wanted), rounds_up=False)):
-        blocking |= unavailable.intersection(wanted if _is_ordered(found) else higher)
-    return expect(not blocking, "no pod that the update must wait for", f"the ordinals {sorted(blocking)}", found)
+        blocking |= unavailable.intersection(wanted if _is_ordered(stateful_set) else higher)
+    return expect(not blocking, "no pod that the update must wait for", f"the ordinals {sorted(blocking)}", stateful_set)
 
 
 @on_ordinal(reads=("statefulsets", REVISIONS, CLAIMS), source=PAGE + "#pod-identity")
@@ -191,28 +204,28 @@ def ordinals_keep_their_identity(write: Write, history: History) -> Finding:
     pod = write.value
     revisions = {*map(name, history.objects.controlled(REVISIONS, controller(write.value)))}
 
-    def lasts(claim: Object | None, found: Object) -> bool:
+    def lasts(claim: Object | None, stateful_set: Object) -> bool:
         # As in Kubernetes, the policy Retain is believed.
-        goes_with_pod = any((owner["kind"], owner["name"]) == ("Pod", name(pod)) for owner in owners(claim))
-        return not is_deleted(claim) and not (goes_with_pod and _deletes_claims(found, "whenScaled"))
+        is_owned_by_pod = any((owner["kind"], owner["name"]) == ("Pod", name(pod)) for owner in owners(claim))
+        return not is_deleted(claim) and not (is_owned_by_pod and _deletes_claims(stateful_set, "whenScaled"))
 
-    def check(found: Object) -> Finding:
-        for claim in _own_claims(found, pod):
+    def check(stateful_set: Object) -> Finding:
+        for claim in _own_claims(stateful_set, pod):
             cached = (state.get(CLAIMS, claim, namespace(pod)) for state in history.recent(CLAIMS))
-            if claim not in claims(pod) or not any(lasts(version, found) for version in cached):
+            if claim not in claims(pod) or not any(lasts(version, stateful_set) for version in cached):
                 return Violation(f"the claim {claim} to exist, to last and to be used", f"a pod with {claims(pod)}")
-        allowed = _latest_revisions(found, history)
-        current = at(found, "status", "currentRevision")
-        if current in revisions and _ordinal(pod) not in _updated(found):
+        allowed = _latest_revisions(stateful_set, history)
+        current = at(stateful_set, "status", "currentRevision")
+        if current in revisions and _ordinal(pod) not in _updated(stateful_set):
             allowed = {current}
-        elif current in revisions and _rolls(found) and not _rolling(found):
+        elif current in revisions and _rolls(stateful_set) and not _rolling(stateful_set):
             allowed.add(current)  # without a partition, Kubernetes goes by status.currentReplicas
-        return expect(_revision(pod) in allowed, f"the revision {' or '.join(sorted(allowed))}", _revision(pod), found)
+        return expect(_revision(pod) in allowed, f"the revision {' or '.join(sorted(allowed))}", _revision(pod), stateful_set)
 
     if pod["spec"].get("hostname") != name(pod):
         return Violation(f"the hostname {name(pod)}", pod["spec"].get("hostname"))
     versions = reversed(history.versions("statefulsets", controller(pod)))
-    return any_of(check(found) for found in versions if _ordinal(pod) in _wanted(found))
+    return any_of(check(stateful_set) for stateful_set in versions if _ordinal(pod) in _wanted(stateful_set))
 
 
 @on("statefulsets", by=STATEFUL, when=UPDATES, reads=("pods", REVISIONS), source=PAGE + "#rolling-updates")
@@ -224,14 +237,14 @@ def revisions_become_current_at_the_end(write: Write, history: History) -> Findi
     if old == new or old not in map(name, history.objects.controlled(REVISIONS, owner)):
         return None
     versions = history.versions("statefulsets", owner)[:-1]
-    if not versions or any(at(found, "status", "currentRevision") == new for found in versions):
+    if not versions or any(at(stateful_set, "status", "currentRevision") == new for stateful_set in versions):
         return None  # a status that is based on a stale version is written nevertheless
-    done = max(
+    updated_and_ready = max(
         min(sum(_revision(pod) == new for pod in pods), sum(has(pod, "Ready") for pod in pods))
         for pods in history.recent_controlled("pods", owner)
     )
     least = min(map(size, versions))
-    return expect(done >= least, f"{least} ready pods of the revision {new}", done)
+    return expect(updated_and_ready >= least, f"{least} ready pods of the revision {new}", updated_and_ready)
 
 
 @on_ordinal(needs=SCRIPT, source=PAGE + "#partitions")
@@ -241,9 +254,9 @@ def partitions_keep_their_template(write: Write, history: History) -> Finding:
     pod = write.value
     versions = history.versions("statefulsets", controller(write.value))
     former = [other.value for other in history.writes[:-1] if other.kind == "pods" and name(other.value) == name(pod)]
-    if not former or any(_ordinal(pod) in _updated(found) for found in versions):
+    if not former or any(_ordinal(pod) in _updated(stateful_set) for stateful_set in versions):
         return None
-    expected, got = ([container["image"] for container in it["spec"]["containers"]] for it in (former[-1], pod))
+    expected, got = ([container["image"] for container in version["spec"]["containers"]] for version in (former[-1], pod))
     return expect(got == expected, f"the images {expected}", got)
 
 
@@ -252,28 +265,39 @@ def claims_are_retained(write: Write, history: History) -> Finding:
     """A StatefulSet gives a claim an owner, with which it is deleted, only as its retention policy says. Other owners stay.
     Otherwise data is lost."""
     old, new = ({owner["uid"]: owner for owner in owners(value)} for value in (write.old, write.new))
-    if lost := [old[its]["name"] for its in old if its not in new and old[its]["kind"] not in ("Pod", "StatefulSet")]:
+    if lost := [
+        old[owner_uid]["name"]
+        for owner_uid in old
+        if owner_uid not in new and old[owner_uid]["kind"] not in ("Pod", "StatefulSet")
+    ]:
         return Violation("its other owners to stay", f"none named {lost[0]}")
 
     def check(owner: Object) -> Finding:
         if owner["kind"] != "Pod":
             versions = history.versions("statefulsets", owner["uid"])
-            return any_of(expect(_deletes_claims(it, "whenDeleted"), "whenDeleted: Delete", "Retain", it) for it in versions)
+            return any_of(
+                expect(_deletes_claims(version, "whenDeleted"), "whenDeleted: Delete", "Retain", version) for version in versions
+            )
         pods = history.versions("pods", owner["uid"])
-        versions = [found for its in {*map(controller, pods)} for found in history.versions("statefulsets", its)]
-        may_own = any(_deletes_claims(found, "whenScaled") and _ordinal(pods[0]) not in _wanted(found) for found in versions)
+        versions = [
+            stateful_set for owner_uid in {*map(controller, pods)} for stateful_set in history.versions("statefulsets", owner_uid)
+        ]
+        may_own = any(
+            _deletes_claims(stateful_set, "whenScaled") and _ordinal(pods[0]) not in _wanted(stateful_set)
+            for stateful_set in versions
+        )
         expected = "a pod as owner only if it is surplus, with whenScaled: Delete"
         return expect(may_own, expected, owner["name"], versions[-1]) if versions else None
 
-    return each_of(check(owner) for its, owner in new.items() if its not in old)
+    return each_of(check(owner) for owner_uid, owner in new.items() if owner_uid not in old)
 
 
 def _settled(history: History) -> list[tuple[Object, list[Object]]]:
-    """Return the StatefulSets that wait for no pod, with their pods."""
-    sets = [found for found in history.objects.all("statefulsets") if not is_deleted(found)]
-    pairs = [(found, history.objects.controlled("pods", uid(found))) for found in sets]
+    """Return the StatefulSets whose pods are all available, each with its pods."""
+    sets = [stateful_set for stateful_set in history.objects.all("statefulsets") if not is_deleted(stateful_set)]
+    pairs = [(stateful_set, history.objects.controlled("pods", uid(stateful_set))) for stateful_set in sets]
     now = history.now - history.skew_s
-    return [(found, pods) for found, pods in pairs if all(is_available(pod, found, now) for pod in pods)]
+    return [(stateful_set, pods) for stateful_set, pods in pairs if all(is_available(pod, stateful_set, now) for pod in pods)]
 
 
 @converged("statefulsets", "pods", REVISIONS, CLAIMS, source=ORDER)
@@ -281,18 +305,22 @@ def ordinals_are_complete(history: History) -> Finding:
     """A StatefulSet that waits for no pod and no claim has a pod for each ordinal and no other, has updated them down to the
     partition, and its status says so. Otherwise a lost member is never replaced, or an update is stuck without a cause."""
 
-    def check(found: Object, pods: list[Object]) -> Finding:
+    def check(stateful_set: Object, pods: list[Object]) -> Finding:
         ordinals = sorted(map(_ordinal, pods))
-        wanted = [*_wanted(found)]
-        latest = _latest_revisions(found, history)
+        wanted = [*_wanted(stateful_set)]
+        latest = _latest_revisions(stateful_set, history)
         if ordinals != wanted:
-            cached = history.objects.all(CLAIMS, namespace(found))
+            cached = history.objects.all(CLAIMS, namespace(stateful_set))
             is_waiting = any(is_deleted(claim) or "Pod" in [owner["kind"] for owner in owners(claim)] for claim in cached)
-            return None if is_waiting else Violation(f"the ordinals {wanted}", ordinals, found)
-        old = [name(pod) for pod in pods if _rolls(found) and _ordinal(pod) in _updated(found) and _revision(pod) not in latest]
-        return Violation("no pod of an old revision", ", ".join(old), found) if old else check_status(found)
+            return None if is_waiting else Violation(f"the ordinals {wanted}", ordinals, stateful_set)
+        old = [
+            name(pod)
+            for pod in pods
+            if _rolls(stateful_set) and _ordinal(pod) in _updated(stateful_set) and _revision(pod) not in latest
+        ]
+        return Violation("no pod of an old revision", ", ".join(old), stateful_set) if old else check_status(stateful_set)
 
-    return each_of(check(found, pods) for found, pods in _settled(history))
+    return each_of(check(stateful_set, pods) for stateful_set, pods in _settled(history))
 
 
 @converged("statefulsets", "pods", CLAIMS, source=RETENTION)
@@ -300,19 +328,26 @@ def claims_follow_the_policy(history: History) -> Finding:
     """When all pods of a StatefulSet are available, their claims go with no pod, and with the StatefulSet only by policy.
     Otherwise data is lost, or volumes leak."""
 
-    def check(found: Object, pod: Object, claim: Object | None) -> Finding:
-        own = uid(found), uid(pod)
-        # A claim of a former namesake is left to the garbage collector, and one with another controller to that.
+    def check(stateful_set: Object, pod: Object, claim: Object | None) -> Finding:
+        own = uid(stateful_set), uid(pod)
+        # A claim that an earlier object of the same name owns is the garbage collector's business. One that has another
+        # controller is that controller's.
         others = [owner for owner in owners(claim) if owner["uid"] not in own]
-        if claim is None or any(owner.get("controller") or owner["name"] in (name(found), name(pod)) for owner in others):
+        if claim is None or any(owner.get("controller") or owner["name"] in (name(stateful_set), name(pod)) for owner in others):
             return None
         got = [owner["kind"] for owner in owners(claim) if owner["uid"] in own]
-        expected = ["StatefulSet"] if _deletes_claims(found, "whenDeleted") else []
+        expected = ["StatefulSet"] if _deletes_claims(stateful_set, "whenDeleted") else []
         return expect(got == expected, f"the owners {expected}", got, claim)
 
-    complete = [(found, pods) for found, pods in _settled(history) if {*map(_ordinal, pods)} == {*_wanted(found)}]
-    used = [(found, pod, claim) for found, pods in complete for pod in pods for claim in _own_claims(found, pod)]
-    return each_of(check(found, pod, history.objects.get(CLAIMS, claim, namespace(pod))) for found, pod, claim in used)
+    complete = [
+        (stateful_set, pods) for stateful_set, pods in _settled(history) if {*map(_ordinal, pods)} == {*_wanted(stateful_set)}
+    ]
+    used = [
+        (stateful_set, pod, claim) for stateful_set, pods in complete for pod in pods for claim in _own_claims(stateful_set, pod)
+    ]
+    return each_of(
+        check(stateful_set, pod, history.objects.get(CLAIMS, claim, namespace(pod))) for stateful_set, pod, claim in used
+    )
 
 
 @on(REVISIONS, by=(STATEFUL, DAEMONS), when=DELETES, reads=("pods", "statefulsets", "daemonsets"), source=PAGE)
@@ -322,11 +357,11 @@ def used_revisions_stay(write: Write, history: History) -> Finding:
     owner = controller(write.value)
     revision = _revision(write.value) or name(write.value)
     versions = history.versions(WORKLOADS[write.actor], owner)
-    if {at(found, "status", "currentRevision") for found in versions} == {revision}:
+    if {at(workload, "status", "currentRevision") for workload in versions} == {revision}:
         return Violation("an unused revision", "the current one")
     deleted = {uid(write.value), *own_deletions(write, history)}
-    kept = {uid(it): it["data"] for it in history.controlled_versions(REVISIONS, owner) if uid(it) not in deleted}
-    least = min((found["spec"].get("revisionHistoryLimit", 10) for found in versions), default=-1)
+    kept = {uid(other): other["data"] for other in history.controlled_versions(REVISIONS, owner) if uid(other) not in deleted}
+    least = min((workload["spec"].get("revisionHistoryLimit", 10) for workload in versions), default=-1)
     if len(kept) <= least and write.value["data"] not in kept.values():
         return Violation(f"the latest and {least} old revisions to stay", len(kept), versions[-1])
     caches = history.recent_controlled("pods", owner)
@@ -343,8 +378,9 @@ TOLERATED = {
         for key in ("disk-pressure", "memory-pressure", "pid-pressure", "unschedulable")
     ],
 }
+"""The taints that every pod of a DaemonSet tolerates."""
 NO_NETWORK = "node.kubernetes.io/network-unavailable", "NoSchedule"
-"""The taints that each pod of a DaemonSet tolerates, and one more with hostNetwork."""
+"""The additional taint that it tolerates with hostNetwork."""
 
 
 def target(pod: Object) -> str:
@@ -377,7 +413,7 @@ def _surges(daemon_set: Object) -> bool:
 
 
 def _twins(pod: Object, pods: list[Object]) -> list[Object]:
-    """Return the other pods for the node of a pod that have not ended."""
+    """Return a pod's twins: the other pods for the same node that have not terminated."""
     node = target(pod)
     return [other for other in pods if target(other) == node and uid(other) != uid(pod) and not has_ended(other)]
 
@@ -393,25 +429,30 @@ def one_daemon_per_node(write: Write, history: History) -> Finding:
     if twins and not knows_additions(write, history):
         return None
 
-    def check(found: Object, state: Objects) -> Finding:
-        if not _suits(state.get("nodes", target(pod), ""), found):
-            return Violation("a node that it selects and tolerates", target(pod), found)
-        rivals = [other for other in twins if not _surges(found) or (is_active(other) and _revision(other) == _revision(pod))]
+    def check(daemon_set: Object, state: Objects) -> Finding:
+        if not _suits(state.get("nodes", target(pod), ""), daemon_set):
+            return Violation("a node that it selects and tolerates", target(pod), daemon_set)
+        rivals = [
+            other for other in twins if not _surges(daemon_set) or (is_active(other) and _revision(other) == _revision(pod))
+        ]
         if rivals or not twins:
-            return expect(not rivals, f"no other pod on {target(pod)}", ", ".join(map(name, rivals)), found)
+            return expect(not rivals, f"no other pod on {target(pod)}", ", ".join(map(name, rivals)), daemon_set)
         cached = history.controlled_versions("pods", owner)
         now = history.now
-        unsteady = {uid(other) for other in cached if not is_available(other, found, now - history.skew_s)}
+        recently_unavailable = {uid(other) for other in cached if not is_available(other, daemon_set, now - history.skew_s)}
         new = [other for other in pods if is_active(other) and _revision(other) == _revision(pod)]
-        surging = {target(other) for other in pods if _revision(other) != _revision(pod) and uid(other) not in unsteady}
-        surging &= {target(other) for other in new if not is_available(other, found, now + history.skew_s)}
-        most = pods_of(_rolling(found)["maxSurge"], len(_suited(state, found)), rounds_up=True)
+        # A node uses up the surge while its old pod is available and its new one is not yet.
+        surging = {
+            target(other) for other in pods if _revision(other) != _revision(pod) and uid(other) not in recently_unavailable
+        }
+        surging &= {target(other) for other in new if not is_available(other, daemon_set, now + history.skew_s)}
+        most = pods_of(_rolling(daemon_set)["maxSurge"], len(_suited(state, daemon_set)), rounds_up=True)
         return expect(
-            target(pod) not in surging or len(surging) <= most, f"at most {most} nodes with two pods", len(surging), found
+            target(pod) not in surging or len(surging) <= most, f"at most {most} nodes with two pods", len(surging), daemon_set
         )
 
     versions = history.versions("daemonsets", owner)[::-1]
-    return any_of(check(found, state) for state in history.recent("nodes") for found in versions)
+    return any_of(check(daemon_set, state) for state in history.recent("nodes") for daemon_set in versions)
 
 
 @on_daemon(when=DELETES)
@@ -423,24 +464,24 @@ def daemons_stay_available(write: Write, history: History) -> Finding:
     others = staying_pods(write, history)
     cached = [version for version in history.versions("pods", uid(pod)) if version is not write.new]
 
-    def check(found: Object, state: Objects) -> Finding:
-        is_steady = all(is_available(it, found, history.now - history.skew_s) for it in cached)
-        if not is_steady or not _may_stay(pod, found, state):
+    def check(daemon_set: Object, state: Objects) -> Finding:
+        was_always_available = all(is_available(it, daemon_set, history.now - history.skew_s) for it in cached)
+        if not was_always_available or not _may_stay(pod, daemon_set, state):
             return True
-        served = {target(other) for other in others if is_available(other, found, history.now + history.skew_s)}
-        latest = _latest_revisions(found, history)
+        served = {target(other) for other in others if is_available(other, daemon_set, history.now + history.skew_s)}
+        latest = _latest_revisions(daemon_set, history)
         # With a surge an old pod waits for the new one. Of other twins the older stays, whether it is available or not.
-        if target(pod) in served or any(not _surges(found) or _are_alike(pod, twin, latest) for twin in _twins(pod, others)):
+        if target(pod) in served or any(not _surges(daemon_set) or _are_alike(pod, twin, latest) for twin in _twins(pod, others)):
             return True
-        if not _rolls(found) or _revision(pod) in latest:
-            return Violation("a rolling update of an old pod", f"an available pod of {_revision(pod)}", found)
-        nodes = _suited(state, found)
+        if not _rolls(daemon_set) or _revision(pod) in latest:
+            return Violation("a rolling update of an old pod", f"an available pod of {_revision(pod)}", daemon_set)
+        nodes = _suited(state, daemon_set)
         missing = len(nodes - served) if target(pod) in nodes else len(nodes) - len(served)
-        most = pods_of(_rolling(found).get("maxUnavailable", 1), len(nodes), rounds_up=True)
-        return expect(missing <= most, f"at most {most} nodes without an available pod", missing, found)
+        most = pods_of(_rolling(daemon_set).get("maxUnavailable", 1), len(nodes), rounds_up=True)
+        return expect(missing <= most, f"at most {most} nodes without an available pod", missing, daemon_set)
 
     versions = history.versions("daemonsets", owner)[::-1]
-    return any_of(check(found, state) for state in history.recent("nodes") for found in versions)
+    return any_of(check(daemon_set, state) for state in history.recent("nodes") for daemon_set in versions)
 
 
 def _are_alike(pod: Object, other: Object, latest: set[str]) -> bool:
@@ -458,12 +499,12 @@ def new_daemons_stay(write: Write, history: History) -> Finding:
         return None
     twins = _twins(pod, staying_pods(write, history))
 
-    def check(found: Object) -> Finding:
-        latest = _latest_revisions(found, history)
-        if _revision(pod) not in latest or any(not _surges(found) or _are_alike(pod, twin, latest) for twin in twins):
+    def check(daemon_set: Object) -> Finding:
+        latest = _latest_revisions(daemon_set, history)
+        if _revision(pod) not in latest or any(not _surges(daemon_set) or _are_alike(pod, twin, latest) for twin in twins):
             return True
-        is_misplaced = not all(_may_stay(pod, found, state) for state in history.recent("nodes"))
-        return expect(is_misplaced, f"its pod on {target(pod)} to stay", "a deletion", found)
+        is_misplaced = not all(_may_stay(pod, daemon_set, state) for state in history.recent("nodes"))
+        return expect(is_misplaced, f"its pod on {target(pod)} to stay", "a deletion", daemon_set)
 
     return any_of(map(check, reversed(history.versions("daemonsets", owner))))
 
@@ -472,11 +513,11 @@ def new_daemons_stay(write: Write, history: History) -> Finding:
 def suited_nodes_have_daemons(history: History) -> Finding:
     """Each node that suits a DaemonSet has one of its pods. Otherwise it lacks its network, storage or monitoring."""
 
-    def check(found: Object) -> Finding:
-        missing = _suited(history.objects, found) - {*map(target, history.objects.controlled("pods", uid(found)))}
-        return expect(not missing, "a pod on each suited node", f"none on {', '.join(sorted(missing))}", found)
+    def check(daemon_set: Object) -> Finding:
+        missing = _suited(history.objects, daemon_set) - {*map(target, history.objects.controlled("pods", uid(daemon_set)))}
+        return expect(not missing, "a pod on each suited node", f"none on {', '.join(sorted(missing))}", daemon_set)
 
-    return each_of(check(found) for found in history.objects.all("daemonsets") if not is_deleted(found))
+    return each_of(check(daemon_set) for daemon_set in history.objects.all("daemonsets") if not is_deleted(daemon_set))
 
 
 @converged("daemonsets", "nodes", "pods", source=DAEMON_PAGE + "#updating-a-daemonset")
@@ -484,11 +525,12 @@ def daemons_are_where_they_belong(history: History) -> Finding:
     """No node has a pod of a DaemonSet that does not select it or does not tolerate its NoExecute taints, nor two except in a
     surge. Otherwise an agent runs where it was withdrawn."""
 
-    def check(found: Object) -> Finding:
-        pods = [*filter(is_active, history.objects.controlled("pods", uid(found)))]
-        if misplaced := [name(pod) for pod in pods if not _may_stay(pod, found, history.objects)]:
-            return Violation("pods only on nodes that suit it", ", ".join(misplaced), found)
-        places = {(target(pod), _surges(found) and _revision(pod)) for pod in pods}
-        return expect(len(places) == len(pods), f"{len(places)} pods", len(pods), found)
+    def check(daemon_set: Object) -> Finding:
+        pods = [*filter(is_active, history.objects.controlled("pods", uid(daemon_set)))]
+        if misplaced := [name(pod) for pod in pods if not _may_stay(pod, daemon_set, history.objects)]:
+            return Violation("pods only on nodes that suit it", ", ".join(misplaced), daemon_set)
+        # A node has one slot, or with maxSurge one for each revision.
+        slots = {(target(pod), _surges(daemon_set) and _revision(pod)) for pod in pods}
+        return expect(len(slots) == len(pods), f"{len(slots)} pods", len(pods), daemon_set)
 
-    return each_of(check(found) for found in history.objects.all("daemonsets") if not is_deleted(found))
+    return each_of(check(daemon_set) for daemon_set in history.objects.all("daemonsets") if not is_deleted(daemon_set))

@@ -1,7 +1,12 @@
-"""Rules about Jobs and CronJobs.
+"""Rules about Jobs and CronJobs: parallelism, completions, failure limits, schedules and cleanup.
 
-What a Job has achieved is read from its status, and from the pods that it has yet to count. So these rules need no memory of
-removed pods, and `jobs_end_as_counted` checks each change of the counts.
+The Job controller must count each terminated pod exactly once, even if it crashes. It keeps a tracking finalizer on a pod until
+the Job's status accounts for it. `_Progress` computes a Job's successes and failures in the same way: from its status, plus the
+pods that still have the finalizer. So the rules need no memory of removed pods, and `jobs_end_as_counted` checks each change of
+the counts.
+
+Each decorated function is one rule (see rule.py). Since the controller's cache may be stale, a rule assumes whichever of the
+least and the most progress justifies the write.
 """
 
 from __future__ import annotations
@@ -36,9 +41,9 @@ FAILURES = "batch.kubernetes.io/job-index-failure-count"
 TRACKING = "batch.kubernetes.io/job-tracking"
 SCHEDULED = "batch.kubernetes.io/cronjob-scheduled-timestamp"
 TARGETS = {"Failed": "FailureTarget", "Complete": "SuccessCriteriaMet"}
-"""The conditions that end a Job, and those that announce them."""
+"""For each terminal condition of a Job, the interim condition that announces it."""
 LONG_PASS = 20
-"""With so many recent creations the client's rate limit may have stretched a pass beyond the lag of a cache."""
+"""With this many recent creations, the client's rate limit may have stretched one reconcile beyond the informer lag."""
 PAGE = "concepts/workloads/controllers/job/"
 CRON_PAGE = "concepts/workloads/controllers/cron-jobs/"
 on_start = partial(on, "pods", by=JOBS, when=CREATES, reads="jobs")
@@ -51,11 +56,12 @@ def _number(pod: Object, annotation: str) -> int:
 
 
 def _index_of(pod: Object) -> int:
-    """Return the index of a pod. A set of indexes is a number with one bit for each, since a Job may have 100,000."""
+    """Return a pod's completion index as one bit. Sets of indexes are bit sets, since a Job may have 100,000."""
     return 1 << _number(pod, INDEX)
 
 
 def _parse_indexes(text: str | None) -> int:
+    """Return the bit set for a list of index ranges such as "1,3-5"."""
     spans = [part.split("-") for part in (text or "").split(",") if part]
     return sum((2 << int(span[-1])) - (1 << int(span[0])) for span in spans)
 
@@ -65,7 +71,7 @@ def _is_indexed(job: Object) -> bool:
 
 
 def _occupies(job: Object, pod: Object) -> bool:
-    """Whether a pod holds its slot. Unless the Job waits for its end, a terminating pod has failed and is replaced."""
+    """Whether a pod counts against parallelism. A terminating pod does so only if the Job waits for it before replacing it."""
     waits = job["spec"].get("podReplacementPolicy") == "Failed" or "podFailurePolicy" in job["spec"]
     return not has_ended(pod) and (waits or not is_deleted(pod))
 
@@ -105,11 +111,15 @@ def _is_finished(job: Object | None) -> bool:
 
 
 def _decisions(job: Object | None) -> set[str]:
+    """Return the terminal conditions that a Job has, or has announced by an interim condition."""
     return {end for end, target in TARGETS.items() if has(job, end) or has(job, target)}
 
 
 class _Progress:
-    """The successes and failures in the status of a Job, with those of the pods that still have its finalizer."""
+    """The successes and failures in the status of a Job, plus those of the pods that still have its finalizer.
+
+    `done` and `lost` are bit sets of the completed and the failed indexes. `is_fatal` means that a FailJob rule has matched.
+    """
 
     def __init__(self, job: Object, pods: list[Object]) -> None:
         self.job = job
@@ -145,11 +155,11 @@ class _Progress:
         start = at(self.job, "status", "startTime")
         lost = self.lost.bit_count()
         restarts = {uid(pod): sum(status.get("restartCount", 0) for status in _statuses(pod)) for pod in self.running}
-        restarts_count = at(spec, "template", "spec", "restartPolicy") == "OnFailure"
+        counts_restarts = at(spec, "template", "spec", "restartPolicy") == "OnFailure"
         has_failed = (
             self.is_fatal
             or self.failed > spec.get("backoffLimit", inf)
-            or (restarts_count and sum(restarts.values()) >= max(1, spec.get("backoffLimit", inf)))
+            or (counts_restarts and sum(restarts.values()) >= max(1, spec.get("backoffLimit", inf)))
             or (start and not spec.get("suspend") and now >= seconds(start) + spec.get("activeDeadlineSeconds", inf))
             or lost > spec.get("maxFailedIndexes", inf)
             or (lost and lost + self.succeeded >= spec["completions"])
@@ -158,7 +168,7 @@ class _Progress:
         for rule in items(spec, "successPolicy", "rules"):
             wanted = _parse_indexes(rule.get("succeededIndexes")) or self.done
             has_succeeded |= (wanted & self.done).bit_count() >= rule.get("succeededCount", wanted.bit_count())
-        return {end for end, is_so in (("Failed", has_failed), ("Complete", has_succeeded)) if is_so}
+        return {end for end, applies in (("Failed", has_failed), ("Complete", has_succeeded)) if applies}
 
 
 def _is_still_tracked(history: History, pod: Object) -> bool:
@@ -184,12 +194,16 @@ def _check_start(write: Write, history: History, check: Callable[[Object, list[O
     pods = history.objects.unsettled_pods(owner)
     # Only the first write of a pass changes these counts, and it proves which version was cached.
     counts = [(at(job, "status", "active"), at(job, "status", "ready")) for job in versions]
-    versions = versions[max((n for n in range(len(counts) - 1) if counts[n] != counts[n + 1]), default=0) :]
-    if not versions or any(check(job, pods) for job in versions):
-        return True if versions else None
+    oldest_possible = max((index for index in range(len(counts) - 1) if counts[index] != counts[index + 1]), default=0)
+    versions = versions[oldest_possible:]
+    if not versions:
+        return None
+    if any(check(job, pods) for job in versions):
+        return True
     arrivals = [other for other in history.recent_writes("pods", owner) if controller(other.old) != owner]
     if len(arrivals) >= LONG_PASS and history.oldest.with_uid("jobs", owner) is versions[-1]:
         return None
+    # Try again without the new pods that the controller need not know: all but its own acknowledged creations.
     unknown = {uid(other.value) for other in arrivals if not (other.creates and other.actor == JOBS and other.is_acknowledged)}
     findings = [check(job, [pod for pod in pods if uid(pod) not in unknown - {uid(write.value)}]) for job in versions]
     return any(findings) or findings[-1]
@@ -275,7 +289,7 @@ def jobs_end_as_counted(write: Write, history: History) -> Finding:
         return None
     done = _parse_indexes(at(job, "status", "completedIndexes"))
     for end in "succeeded", "failed":
-        pods = [history.objects.with_uid("pods", its_uid) for its_uid in _uncounted(job, end) - _uncounted(old, end)]
+        pods = [history.objects.with_uid("pods", pod_uid) for pod_uid in _uncounted(job, end) - _uncounted(old, end)]
         ended = sum(is_deleted(pod) or at(pod, "status", "phase") == end.title() for pod in pods)
         total = done.bit_count() if end == "succeeded" and _is_indexed(job) else _count(old, end) + ended
         if _count(job, end) != total:
@@ -298,21 +312,25 @@ def running_pods_of_jobs_stay(write: Write, history: History) -> Finding:
     """A Job deletes a pod only if its end is decided. If it is suspended or has too many, it first stops counting the pod.
     Otherwise work is lost, or the deletion counts as a failure."""
     owner = controller(write.value)
-    is_dismissed = TRACKING not in finalizers(write.old)
+    is_untracked = TRACKING not in finalizers(write.old)
     versions = history.versions("jobs", owner)
-    if not versions or any(_decisions(job) or (is_dismissed and job["spec"].get("suspend")) for job in versions):
-        return True if versions else None
+    if not versions:
+        return None
+    if any(_decisions(job) or (is_untracked and job["spec"].get("suspend")) for job in versions):
+        return True
     deleted = {uid(other.value) for other in history.recent_writes("pods", owner) if other.actor == JOBS and other.deletes}
-    left = {uid(pod): pod for pod in history.controlled_versions("pods", owner) if is_active(pod) and uid(pod) not in deleted}
+    remaining = {
+        uid(pod): pod for pod in history.controlled_versions("pods", owner) if is_active(pod) and uid(pod) not in deleted
+    }
     index = _number(write.value, INDEX)
     for job in versions:
         progress = _most_progress(history, job, without=write.new)
         completions = job["spec"].get("completions", inf)
-        is_spare = _is_indexed(job) and (index >= completions or any(_number(pod, INDEX) == index for pod in left.values()))
-        is_surplus = len(left) >= min(job["spec"].get("parallelism", 1), completions - progress.succeeded)
-        if (is_dismissed and (is_spare or is_surplus)) or progress.find_ends(history.now + history.skew_s):
+        is_spare = _is_indexed(job) and (index >= completions or any(_number(pod, INDEX) == index for pod in remaining.values()))
+        is_surplus = len(remaining) >= min(job["spec"].get("parallelism", 1), completions - progress.succeeded)
+        if (is_untracked and (is_spare or is_surplus)) or progress.find_ends(history.now + history.skew_s):
             return True
-    return Violation("a reason to delete a pod", f"{len(left)} other active, {progress}", versions[-1])
+    return Violation("a reason to delete a pod", f"{len(remaining)} other active, {progress}", versions[-1])
 
 
 @converged("jobs", "pods", needs=SCRIPT, source=PAGE + "#job-tracking-with-finalizers")
@@ -322,9 +340,9 @@ def jobs_count_each_pod_once(history: History) -> Finding:
     writes = [write for write in history.writes if write.kind == "pods" and (write.creates or TRACKING in finalizers(write.old))]
     for job in history.objects.all("jobs"):
         # Each pod counts as it was when it last had the finalizer. So one that was dismissed while it ran does not.
-        ever = {uid(write.value): write.value for write in writes if controller(write.value) == uid(job)}.values()
-        succeeded = sum(_outcome(job, pod) == "Succeeded" for pod in ever)
-        failed = sum(_outcome(job, pod) not in ("", "Succeeded", "Ignore") for pod in ever)
+        tracked_pods = {uid(write.value): write.value for write in writes if controller(write.value) == uid(job)}.values()
+        succeeded = sum(_outcome(job, pod) == "Succeeded" for pod in tracked_pods)
+        failed = sum(_outcome(job, pod) not in ("", "Succeeded", "Ignore") for pod in tracked_pods)
         pods = history.objects.unsettled_pods(uid(job))
         progress = _Progress(job, pods)
         if _count(job, "succeeded") != succeeded or (progress.failed != failed and not _decisions(job)):
@@ -359,7 +377,7 @@ def jobs_stay_until_they_expire(write: Write, history: History) -> Finding:
 
 
 def _scheduled(job: Object) -> float | None:
-    """Return the time for which a CronJob has started a Job. One that a user has made from it has none."""
+    """Return the time for which a CronJob has started a Job, or None if a user has created the Job from it."""
     time = at(job, "metadata", "annotations", SCHEDULED)
     return seconds(time) if time else None
 
@@ -371,11 +389,11 @@ def _last_scheduled(cron_job: Object) -> float:
 def _check_schedule(job: Object, due: float, cron_job: Object, history: History) -> Finding:
     spec = cron_job["spec"]
     last = _last_scheduled(cron_job)
-    late_s = history.now - due
+    delay_s = history.now - due
     if spec.get("suspend"):
         return Violation("no new Job while it is suspended", name(job), cron_job)
-    if due <= last or not -history.skew_s <= late_s <= spec.get("startingDeadlineSeconds", inf) + history.skew_s:
-        return Violation("a Job for a new time, within its deadline", f"one for {late_s:.0f} s ago", cron_job)
+    if due <= last or not -history.skew_s <= delay_s <= spec.get("startingDeadlineSeconds", inf) + history.skew_s:
+        return Violation("a Job for a new time, within its deadline", f"one for {delay_s:.0f} s ago", cron_job)
     # As in Kubernetes, a Job is forgotten if the status cannot be written before the next time of the schedule.
     listed = {active.get("uid") for active in items(cron_job, "status", "active")}
     known = [

@@ -1,4 +1,8 @@
-"""Checks the rules on each write of a cluster whose API server runs in this process."""
+"""A runtime monitor: checks the rules on each write of a cluster whose API server runs in this process.
+
+Tests of operators use it, as does the check of a Run of `kubeproof serve`. There the writes come from arbitrary clients, so the
+monitor collects violations instead of stopping at the first, and survives objects that a rule cannot read.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +15,10 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import Finding
 
 
 class Monitor:
-    """`checked` has the rules that could have been violated, and `violations` the first violation of each, as a sentence.
+    """Checks writes as they happen, and collects the results by rule id.
 
-    A rule that cannot read an object is `unchecked`, with the reason. Its error must not become the response to a client.
+    `checked` has the rules that applied at least once, and `violations` the first violation of each, as a sentence. A rule that
+    cannot read an object goes to `unchecked` with the reason, because its error must not become the response to a client.
     """
 
     def __init__(self, checker: Checker, history: History) -> None:
@@ -34,8 +39,8 @@ class Monitor:
                 self.unchecked.setdefault(rule.id, f"it cannot read the objects when {describe(None, write)}: {error!r}")
 
     def note(self, findings: Mapping[str, Finding], cause: object) -> None:
-        """Keep what rules have found."""
-        self.checked.update(id_ for id_, finding in findings.items() if finding is not None)
-        for id_, finding in findings.items():
+        """Record the findings of rules about one write or event."""
+        self.checked.update(rule_id for rule_id, finding in findings.items() if finding is not None)
+        for rule_id, finding in findings.items():
             if is_violated(finding):
-                self.violations.setdefault(id_, describe(finding, cause))
+                self.violations.setdefault(rule_id, describe(finding, cause))

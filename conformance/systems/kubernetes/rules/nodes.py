@@ -1,4 +1,9 @@
-"""Rules about nodes: heartbeats, taints, evictions and address ranges."""
+"""Rules about failing nodes: heartbeats, taints, evictions, garbage collection of pods, and pod CIDRs.
+
+When a node stops sending heartbeats, the node controller marks it unreachable, taints it, and later evicts its pods. Acting too
+early restarts healthy workloads, and never acting leaves them down. So the rules about writes check that each step was
+justified and rate-limited, and the `@converged` rules check that it did happen in the end (see rule.py).
+"""
 
 from __future__ import annotations
 
@@ -38,14 +43,16 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import (
 
 NODES = "node-controller"
 COLLECTOR = "pod-garbage-collector"
-EVICTION_PERIOD_S, SECONDARY_PERIOD_S, UNHEALTHY = 10, 100, 0.55
-"""The defaults of 1 / --node-eviction-rate, 1 / --secondary-node-eviction-rate, and --unhealthy-zone-threshold."""
-STARTUP_S, QUARANTINE_S, NODE_PREFIX = 60, 40, 24
-"""Those of --node-startup-grace-period, podgc's quarantineTime, and --node-cidr-mask-size."""
-LARGE, ENDED_MAX = 4, 2
-"""What scripts choose as --large-cluster-size-threshold and --terminated-pod-gc-threshold."""
+EVICTION_PERIOD_S = 10  # the default of 1 / --node-eviction-rate
+SECONDARY_PERIOD_S = 100  # the default of 1 / --secondary-node-eviction-rate
+UNHEALTHY = 0.55  # the default of --unhealthy-zone-threshold
+STARTUP_S = 60  # the default of --node-startup-grace-period
+QUARANTINE_S = 40  # podgc's quarantineTime
+NODE_PREFIX = 24  # the default of --node-cidr-mask-size
+LARGE = 4  # --large-cluster-size-threshold in scripts
+ENDED_MAX = 2  # --terminated-pod-gc-threshold in scripts
 PASS_S = 30
-"""The node controller may act for so long on the health that it has noted: it updates the pods of a node one by one."""
+"""How long the node controller may act on an outdated health of a node: it updates the node's pods one by one."""
 PREFIX = "node.kubernetes.io/"
 FAILURES = {f"{PREFIX}not-ready", f"{PREFIX}unreachable"}
 OUT_OF_SERVICE = f"{PREFIX}out-of-service"
@@ -84,6 +91,7 @@ def _is_tainted(write: Write) -> bool:
 
 
 def _expect_failure(node_name: str, history: History) -> Finding:
+    """Expect that a node is not ready, or has recovered so recently that the controller may not have noticed."""
     since = condition(history.objects.get("nodes", node_name), "Ready").get("lastTransitionTime")
     has_recovered = since and history.now - seconds(since) < PASS_S + history.skew_s
     has_failed = has_recovered or any(not has(state.get("nodes", node_name), "Ready") for state in history.recent("nodes"))
@@ -91,6 +99,7 @@ def _expect_failure(node_name: str, history: History) -> Finding:
 
 
 def _expect_pause(period_s: float, earlier: list[Write], history: History) -> Finding:
+    """Expect that `period_s` has passed since any of the `earlier` writes gave a node a NoExecute taint."""
     pause_s = history.now - max((write.time for write in earlier if _is_tainted(write)), default=-inf)
     return expect(pause_s > period_s - 1, f"{period_s} s since the last node got a NoExecute taint", f"{pause_s:.0f} s")
 
@@ -102,10 +111,12 @@ def only_silent_nodes_are_unknown(write: Write, history: History) -> Finding:
     if _ready(write.new) != "Unknown" or _ready(write.old) == "Unknown":
         return None
     renewals = [at(state.get("leases", name(write.value), "kube-node-lease"), "spec", "renewTime") for state in history.fresh()]
-    signs = [seconds(time) for time in (condition(write.old, "Ready").get("lastHeartbeatTime"), renewals[-1]) if time]
-    grace_s = history.flags.node_monitor_grace_period if signs else STARTUP_S
-    silent_s = history.now - max(signs, default=seconds(write.value["metadata"]["creationTimestamp"]))
-    return expect(silent_s + history.skew_s > grace_s, f"no heartbeat for {grace_s:g} s", f"one {silent_s:.0f} s ago")
+    heartbeats = [seconds(time) for time in (condition(write.old, "Ready").get("lastHeartbeatTime"), renewals[-1]) if time]
+    grace_s = history.flags.node_monitor_grace_period if heartbeats else STARTUP_S
+    heartbeat_age_s = history.now - max(heartbeats, default=seconds(write.value["metadata"]["creationTimestamp"]))
+    return expect(
+        heartbeat_age_s + history.skew_s > grace_s, f"no heartbeat for {grace_s:g} s", f"one {heartbeat_age_s:.0f} s ago"
+    )
 
 
 @on_node_update()
@@ -186,7 +197,7 @@ def only_pods_of_failed_nodes_are_unready(write: Write, history: History) -> Fin
 def _tolerated_s(pod: Object, node: Object | None) -> float:
     """Return for how long a pod tolerates the NoExecute taints of a node. The first toleration that matches a taint counts."""
     matching = [tolerations(pod, taint) for taint in taints(node, "NoExecute")]
-    return min((its[0].get("tolerationSeconds", inf) if its else 0 for its in matching), default=inf)
+    return min((candidates[0].get("tolerationSeconds", inf) if candidates else 0 for candidates in matching), default=inf)
 
 
 @on_eviction()
@@ -199,7 +210,9 @@ def evicted_for_a_taint(write: Write, history: History) -> Finding:
     if tolerated_s == inf:
         return Violation(f"a NoExecute taint on node {node} that the pod does not tolerate permanently", "none")
     # The timer of a taint keeps running when another taint replaces it (pkg/controller/tainteviction, processPodOnNode).
-    least_s = min([tolerated_s, *[its.get("tolerationSeconds", inf) for its in items(pods[0], "spec", "tolerations")]])
+    least_s = min(
+        [tolerated_s, *[toleration.get("tolerationSeconds", inf) for toleration in items(pods[0], "spec", "tolerations")]]
+    )
     tainted_s = history.now - history.tainted_at.get(node, -inf)
     return expect(tainted_s + history.skew_s >= least_s, f"a taint on node {node} for {least_s} s", f"{tainted_s:.0f} s")
 
@@ -263,7 +276,7 @@ def only_stranded_pods_are_collected(write: Write, history: History) -> Finding:
     if node and any(state.get("nodes", node) is None for state in history.fresh("nodes")):
         return True
     versions = (state.get("nodes", node) for state in history.recent("nodes"))
-    has_no_kubelet = not node or any(not has(its, "Ready") and OUT_OF_SERVICE in taint_keys(its) for its in versions)
+    has_no_kubelet = not node or any(not has(version, "Ready") and OUT_OF_SERVICE in taint_keys(version) for version in versions)
     return expect(is_deleted(write.old) and has_no_kubelet, "a pod that no kubelet can end", f"one on {node or 'no node'}")
 
 
