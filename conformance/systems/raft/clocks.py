@@ -1,7 +1,10 @@
-"""Three members of impl/raft whose clocks tick together, with CheckQuorum, and one fault.
+"""A model that tests Raft's timers: three members of impl/raft with synchronous clocks, CheckQuorum, and one fault.
 
-All other explorations of Raft have events in place of ticks. Here the members count ticks themselves, and all messages of a tick
-are delivered before the next one. Members cannot be copied, so a state is a position in the execution with one fault.
+All other explorations of Raft replace ticks by timeout events, so they never run the code that counts ticks. Here the members
+count ticks themselves, and all messages of a tick are delivered before the next one. The property is that an isolated leader
+steps down within two election timeouts.
+
+Running members cannot be copied. So the execution for each fault is computed once, and a state is a position in it.
 """
 
 from __future__ import annotations
@@ -22,7 +25,7 @@ TICKS = 4 * ELECTION_TICKS + 1
 
 
 class Fault(NamedTuple):
-    """Before a tick, a member restarts, or the links between some members are cut for good."""
+    """A fault just before `tick`: the member `restarts` restarts, or the links in `cut` fail permanently."""
 
     name: str
     tick: int
@@ -37,14 +40,14 @@ def _faults(tick: int) -> Iterator[Fault]:
 
 
 class Standing(NamedTuple):
-    """The term of a member, and whether it leads."""
+    """The term of a member, and whether it is leader."""
 
     term: int = 0
     leads: bool = False
 
 
 class Turn(NamedTuple):
-    """A member has handled a message, or else a tick."""
+    """One member's handling of a message, or of a tick if `received` is None."""
 
     member: int
     received: Message | None
@@ -54,7 +57,7 @@ class Turn(NamedTuple):
 
 
 class Position(NamedTuple):
-    """The members after so many ticks of the execution with a fault."""
+    """A state of the model: the members after `ticks` ticks of the execution that has `fault`."""
 
     fault: Fault = Fault("none", TICKS)
     ticks: int = 0
@@ -101,7 +104,7 @@ class Member:
 
 
 def execution(fault: Fault) -> Iterator[list[Turn]]:
-    """Yield the turns of each tick."""
+    """Run a new cluster with one fault, and yield the turns of each tick."""
     members = {id_: Member(id_) for id_ in IDS}
     for tick in range(TICKS):
         if tick == fault.tick and fault.restarts:
@@ -151,7 +154,8 @@ class Clocks:
 
 
 def _steps_down(state: Position) -> bool:
-    is_overdue = len(state.fault.cut) == len(IDS) - 1 and state.ticks >= state.fault.tick + 2 * ELECTION_TICKS
+    is_isolated = len(state.fault.cut) == len(IDS) - 1
+    is_overdue = is_isolated and state.ticks >= state.fault.tick + 2 * ELECTION_TICKS
     return not (is_overdue and state.members[0].leads)
 
 

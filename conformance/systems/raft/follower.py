@@ -1,7 +1,9 @@
-"""One follower of impl/raft, with any log, receives any append that the specification allows its leader to send.
+"""A model that tests one follower of impl/raft against every append that the specification allows a leader to send.
 
-The leader of impl/raft sends only some of them: its first accepted append always reaches the entry at which the logs diverge. So
-a cluster of them cannot tell whether a follower is safe beside a leader that probes in another way.
+The leader of impl/raft sends only some of these appends: the first one that is accepted always reaches the entry at which the
+logs diverge. So exploring a whole cluster cannot tell whether a follower is also safe with a leader that probes differently.
+Here the follower starts with any plausible log, and receives slices of a fixed leader's log in any order. It must commit and
+acknowledge only entries that match the leader's.
 """
 
 from __future__ import annotations
@@ -39,6 +41,7 @@ def _earlier_logs() -> Iterator[tuple[int, ...]]:
         for rest in combinations_with_replacement(range(1, TERM), length):
             log = (LOG[0], *rest)
             shared = [ours == theirs for ours, theirs in zip(log, LOG, strict=False)]
+            # Log Matching: the shared entries must form a prefix.
             if shared == sorted(shared, reverse=True):
                 yield log
 
@@ -89,13 +92,17 @@ def model() -> Model:
     """Build the model."""
     always = (
         Property(
-            "committed_entries_match", "A follower commits only entries of its leader.", lambda its: _agrees(its, its.commit)
+            "committed_entries_match",
+            "A follower commits only entries of its leader.",
+            lambda follower: _agrees(follower, follower.commit),
         ),
         Property(
             "acknowledged_entries_match",
             "A follower has and keeps the entries that it has acknowledged.",
-            lambda its: _agrees(its, its.acknowledged),
+            lambda follower: _agrees(follower, follower.acknowledged),
         ),
     )
-    caught_up = Property("catches_up", "The follower commits the leader's whole log.", lambda its: its.commit == len(LOG))
+    caught_up = Property(
+        "catches_up", "The follower commits the leader's whole log.", lambda follower: follower.commit == len(LOG)
+    )
     return Model(Appends(), ("follower",), messages_max=0, always=always, sometimes=(caught_up,))

@@ -1,4 +1,11 @@
-"""Recordings of Raft clusters: Runs, the traces that etcd-io/raft writes by itself, and the facts of any library."""
+"""The three file formats of Raft traces that `kubeproof check` accepts: how each is recognised, read and checked.
+
+- `raft` is a Run, kubeproof's own format. It is checked by `trace/` (etcd's rules) or by `paper/` (only the Raft paper's).
+- `etcd-raft` is the trace that etcd-io/raft writes itself. It is checked by `trace/`.
+- `raft-facts` has the state changes that the hooks of any library print. It is checked by `facts/`.
+
+A checker is imported only when a file needs it.
+"""
 
 from __future__ import annotations
 
@@ -15,11 +22,11 @@ from kubeproof.conformance.run.run import RunReader, run_format
 from kubeproof.conformance.run.verdict import InvalidInput
 
 RULES = ("raft", "etcd")
-"""What a Run may be judged by: the Raft paper and thesis, or also the habits of etcd-io/raft."""
+"""The rule sets for a Run: only the Raft paper and thesis, or also the particular behaviour of etcd-io/raft."""
 
 
 def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, rules: str | None = None) -> tuple[Reader, Checker]:
-    """The rules are those that are asked for, or that the header names. Otherwise only the reference has to follow etcd's."""
+    """Open a Run with the requested rules, or else those of its header. By default only the reference must follow etcd's."""
     from kubeproof.conformance.systems.raft.trace import RaftChecker, raft_events
 
     run = RunReader[raft_events.Event](path, raft_events.Event, blocks)

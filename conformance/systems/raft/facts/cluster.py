@@ -1,4 +1,9 @@
-"""What the facts have shown of a cluster so far."""
+"""The state that the checker of `raft-facts` keeps about a cluster and its nodes.
+
+A fact is a line about one state change of one node. The handlers in `steps` update this state with each fact, and the rules
+check the next fact against it. It extends the state of the `paper` checker, mainly by writes that are not durable yet, and by
+the entries that each node has ever stored, from which quorums are counted when the trace has no messages.
+"""
 
 from __future__ import annotations
 
@@ -24,9 +29,11 @@ _NEVER_SHOWN = {NO_PANIC.id: "no sign that a panic would be printed", READS_ARE_
 
 
 class Premature(Exception):
-    """A fact needs one of another node that has not come yet. It has had no effect, and may be judged again.
+    """Raised when a fact depends on a fact of another node that has not been read yet. It has had no effect, and can be
+    retried.
 
-    `explain` returns what is wrong if the other never comes. It is given the nodes whose facts may be incomplete.
+    `needs` describes the missing cause. `explain` returns the error to report if that never comes. Its argument has the nodes
+    whose facts may be incomplete.
     """
 
     def __init__(self, needs: str, explain: Callable[[Container[str]], Violation | CannotBeJudged]) -> None:
@@ -35,7 +42,7 @@ class Premature(Exception):
 
 
 class FactServer(Server):
-    """A node. `members` is the membership of the last `config` entry in its log, or else the one that it has shown last."""
+    """The state of one node. `members` is the membership of its log's last `config` entry, or else the last one it reported."""
 
     __slots__ = (
         "base",
@@ -56,15 +63,15 @@ class FactServer(Server):
     def __init__(self, id_: str, log: Log) -> None:
         super().__init__(id_, log)
         self.members = self.first_members = NOBODY
-        # The memberships that it has shown before, each after the term and index of the last entry that it can have counted.
+        # Its earlier memberships, each paired with the term and index of the last entry that it can have counted by them.
         self.superseded: list[tuple[tuple[int, int], Membership]] = []
-        # The entries that its state machine has last passed over.
+        # The indexes that its state machine has skipped most recently.
         self.passed = range(0)
         self.base = self.log_line = self.changed_through = 0
         # By term: the last entry of that term that the node has ever stored, and, if less, the last that it stored in that term.
         self.held: dict[int | None, int] = {}
         self.held_in_time: dict[int | None, int] = {}
-        # What is written, but not durable yet, after the number of its write: terms with their votes, and logs.
+        # Writes that are not durable yet, each starting with its batch number: terms with their votes, and logs.
         self.unstored: deque[tuple[int, int, str, Evidence]] = deque()
         self.unstored_logs: deque[tuple[int, Log]] = deque()
         self.stored_write = -1
@@ -72,7 +79,7 @@ class FactServer(Server):
         self.unnamed_votes: set[int] = set()
 
     def unstored_write(self, write: int | None) -> int:
-        """The number of a batch that is written now, 0 if it has none."""
+        """Return the number of a new write batch, or 0 if it has none. It must be above those already stored."""
         if write is not None and write <= self.stored_write:
             raise CannotBeJudged(
                 f"write: expected a number above {self.stored_write}, which is stored: the lines are out of order"
@@ -85,7 +92,7 @@ class FactServer(Server):
         return [self.membership(), *(members for last, members in self.superseded if last >= position)]
 
     def last_append(self) -> Evidence | None:
-        """Where the log has last changed."""
+        """Return the line of the log's last change, as evidence for a violation."""
         what = f"node {self.id} has last log index {self.log.last}, of term {self.log.last_term()}"
         if self.durable.log.last < self.log.last:
             what += f", but has stored only up to index {self.durable.log.last}"
@@ -93,7 +100,11 @@ class FactServer(Server):
 
 
 class FactCluster(PaperCluster):
-    """`hooks` are the kinds of fact that are known to be printed. `has_real_order` says whether facts come as they happened."""
+    """The state of the whole cluster.
+
+    `hooks` are the kinds of fact that are known to be printed. `has_real_order` says whether the facts of different nodes
+    arrive in the order in which they happened.
+    """
 
     def __init__(self, hooks: Set[object], *, has_real_order: bool) -> None:
         super().__init__()
@@ -116,11 +127,14 @@ class FactCluster(PaperCluster):
         self.forgotten_through = 0
 
     def not_judged(self) -> dict[str, str]:
-        """Without a clock or messages, a majority is seen to exist, but not that it has existed in time."""
+        """Return the properties that this trace could not check, each with the reason.
+
+        Without a clock or messages, the trace proves that a majority existed, but not that it existed in time.
+        """
         lacking = super().not_judged() | _NEVER_SHOWN
         if not self.has_real_order:
             by_messages = {ELECTION_QUORUM: RECEIVED_VOTES, COMMIT_QUORUM: RECEIVED_ACKNOWLEDGEMENTS, ONE_CHANGE_AT_A_TIME: None}
-            unordered = (each.id for each, hook in by_messages.items() if hook not in self.hooks)
+            unordered = (guarantee.id for guarantee, hook in by_messages.items() if hook not in self.hooks)
             lacking = dict.fromkeys(unordered, "no times with a clock_skew, which order the facts of different nodes") | lacking
         return lacking
 
@@ -129,14 +143,14 @@ class FactCluster(PaperCluster):
         if members == node.membership():
             return
         segment = node.log.segment
-        node.superseded = [(last, each) for last, each in node.superseded if last[1] > self.committed.last]
+        node.superseded = [(last, earlier) for last, earlier in node.superseded if last[1] > self.committed.last]
         node.superseded.append(((segment.term or 0, segment.last), node.membership()))
         node.voters, node.outgoing = members
         self.known_memberships.add(members)
         self.settled = None
 
     def declared_in(self, log: Log) -> Membership | None:
-        """The membership of the last change in a log, if the entry states it."""
+        """Return the membership of the last change in a log, if the entry states it."""
         change = log.last_change()
         return self.declared.get(log.at(change)) if change else None
 
@@ -152,5 +166,5 @@ class FactCluster(PaperCluster):
 
 
 def membership(voters: Ids, outgoing: Ids) -> Membership:
-    """The membership with these ids."""
-    return Membership(*(tuple(sorted({str(each) for each in half or ()})) for half in (voters, outgoing)))
+    """Build a membership in normal form, with sorted strings as ids."""
+    return Membership(*(tuple(sorted({str(id_) for id_ in half or ()})) for half in (voters, outgoing)))

@@ -1,4 +1,9 @@
-"""Tells a damaged trace from a violation, by the facts that follow the one at fault."""
+"""Tells a damaged `raft-facts` trace from a real violation of Raft.
+
+A missing hook or two swapped lines can look like a bug of the library. For example, a node seems to skip entry 5, but the line
+on which it applies entry 5 follows a little later. So before `order` reports a violation, it searches the following facts with
+these functions. If they find such a sign, the trace is reported as invalid input, with advice.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +17,7 @@ Numbered = tuple[int, lines.Fact]
 
 
 def gap(node: FactServer, index: int) -> CannotBeJudged:
-    """The error for an index beyond the entries that the facts of a node have shown."""
+    """Return the error for an index beyond the end of the log that the node's facts describe."""
     return CannotBeJudged(
         f"index: the log of node {node.id} has a gap: it ends with entry {node.log.last}, but this fact needs entry {index}; "
         "a hook for append or snapshot is probably missing, or the lines are out of order"
@@ -20,7 +25,7 @@ def gap(node: FactServer, index: int) -> CannotBeJudged:
 
 
 def out_of_order(needs: str, line: int) -> CannotBeJudged:
-    """The error for a fact whose cause stands on a later line."""
+    """Return the error for a fact whose cause is on a later line."""
     return CannotBeJudged(
         f"expected {needs} before this fact, but it takes until line {line}: the lines are out of order (--merge orders those of "
         'different nodes), or a hook prints too late. If neither can be, say "ordered":true in the version line'
@@ -28,7 +33,7 @@ def out_of_order(needs: str, line: int) -> CannotBeJudged:
 
 
 def next_gap(node: FactServer, following: Iterable[Numbered]) -> tuple[Numbered, CannotBeJudged] | None:
-    """The node's next append, if that shows that it has entries of which no fact has told."""
+    """Return the node's next append with an error, if it reveals entries that no fact has reported."""
     for number, fact in following:
         if isinstance(fact, lines.Append) and fact.index > node.log.last + 1:
             return (number, fact), gap(node, fact.index)
@@ -38,7 +43,7 @@ def next_gap(node: FactServer, following: Iterable[Numbered]) -> tuple[Numbered,
 
 
 def late_apply(node: FactServer, at_fault: tuple[int, lines.Apply], following: Iterable[Numbered]) -> int | None:
-    """The number of the fact, the one at fault or a later one, in which the node applies an entry that it has passed over."""
+    """Return the number of the fact, the failing one or a later one, in which the node applies an entry that it had skipped."""
     number, early = at_fault
     if early.index in node.passed:
         return number

@@ -1,4 +1,8 @@
-"""Facts as the events of a Run, for the diagram of a report."""
+"""Converts a `raft-facts` file into generic events, so that a report can draw it like any other trace.
+
+Each fact (a line about one state change of a Raft node) becomes one event, with a sentence for the reader and the node's term,
+vote and role after it. Nothing is checked here.
+"""
 
 from __future__ import annotations
 
@@ -19,24 +23,25 @@ from kubeproof.conformance.systems.raft.formats import is_of_facts
 
 
 def events_in(path: str) -> Iterator[tuple[int, Event]]:
-    """Yield each fact of a file with its line. They end at a damaged line, which may follow a violation."""
+    """Yield each fact of a file as an event, with its line number. Stop at a damaged line, which may follow a violation."""
     states: dict[str, dict[str, Any]] = {}
     with suppress(InvalidInput, CannotBeJudged):
         for line, fact in FactReader(path, _unwrapped(path), Limits()).facts:
-            node, sentence = str(fact.node), fact_sentence(fact, has_run=str(fact.node) in states)
+            node = str(fact.node)
+            sentence = fact_sentence(fact, has_run=node in states)
             state = states[node] = _after(states.get(node, {}), fact)
             yield line, Event(action=str(fact.__struct_config__.tag), actor=node, state=state, args={"sentence": sentence})
 
 
 def _unwrapped(path: str) -> Iterator[bytes]:
-    """The first fact tells how a container runtime or a logger has wrapped all lines."""
+    """Read the file without the wrapping of a container runtime or logger, which is detected from the first fact."""
     texts = (view for block in read_blocks(path) for line in block.split(b"\n") for view in views(line))
     unwrap = next((unwrap for text, unwrap in texts if is_of_facts(text)), None)
     return unwrap(read_blocks(path)) if unwrap else iter(())
 
 
 def _after(state: dict[str, Any], fact: lines.Fact) -> dict[str, Any]:
-    """Return what a node has printed about its term, vote and role. A restart and a new term end its role."""
+    """Return a node's term, vote and role after a fact. A restart or a new term clears the role."""
     match fact:
         case lines.Start():
             return {"term": fact.term, "vote": fact.vote or "none"}

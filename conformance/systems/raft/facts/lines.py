@@ -1,4 +1,8 @@
-"""The lines of the format `raft-facts`, version 1. Unknown fields are ignored, since loggers add their own."""
+"""The schema of the trace format `raft-facts`, version 1: a msgspec type for each kind of line.
+
+A fact reports one state change of one Raft node, such as `{"node":1,"fact":"vote","term":2,"vote":3}`. The field `fact` selects
+the type. Unknown fields are ignored, since loggers add their own. docs/reference/traces.md describes the format for users.
+"""
 
 from __future__ import annotations
 
@@ -185,5 +189,5 @@ Fact = Start | Term | Vote | Role | Append | Stored | Commit | Apply | Snapshot 
 
 
 def voted_for(vote: Id | None) -> str:
-    """The id in a vote, which is empty if there is none."""
+    """Return the id in a vote as a string, which is empty if there is no vote."""
     return str(vote or "")

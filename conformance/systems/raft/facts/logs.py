@@ -1,4 +1,11 @@
-"""A node's log as its facts show it: appends, snapshots, and what of them is stored (Raft paper, sections 5.3 and 7)."""
+"""Checks the appends and snapshots in a `raft-facts` trace (Raft paper, sections 5.3 and 7).
+
+`steps` calls these functions for each fact that changes a node's log. They rebuild the log and check Log Matching, that a
+leader only appends, that no committed entry is deleted, and that a snapshot covers only committed entries. They also record
+which entries are durable on which node, so that `quorums` can count them.
+
+All logs share one trie (`trace/log_trie.py`), in which a segment holds consecutive entries of one term.
+"""
 
 from __future__ import annotations
 
@@ -20,13 +27,12 @@ from kubeproof.conformance.systems.raft.trace.properties import (
 )
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
-_CHECKED_BY_APPEND = LOG_MATCHING.id, LEADER_APPEND_ONLY.id
 _FORGET_EVERY = 4096
 """Payloads that no log has any more are forgotten when snapshots have advanced by so many entries."""
 
 
 def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
-    """The entries follow the log, or replace its end."""
+    """Check and apply an append, which extends the node's log or replaces its end."""
     old = node.log
     entries = fact.entries or ()
     if fact.index == old.last + 1:
@@ -34,7 +40,7 @@ def append(cluster: FactCluster, node: FactServer, fact: Append) -> None:
     else:
         log = _replace(cluster, node, fact.index, entries)
     node.log_line = cluster.line
-    cluster.checked.add(_CHECKED_BY_APPEND[node.role == "StateLeader"])
+    cluster.checked.add(LEADER_APPEND_ONLY.id if node.role == "StateLeader" else LOG_MATCHING.id)
     if not cluster.defers_writes:
         store(cluster, node, log)
     elif fact.write is not None:
@@ -75,7 +81,7 @@ def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log) -> N
     if cluster.is_bootstrap(deleted) or not node.log.has_prefix(cluster.committed):
         return
     # A write that was queued may still follow the leader of the term before.
-    committed = cluster.committed_before(node.term + (not cluster.defers_writes))
+    committed = cluster.committed_before(node.term if cluster.defers_writes else node.term + 1)
     if committed is not None and deleted.last <= committed.index:
         reason = f"it deletes entry {deleted.last}, which is committed"
         violation = Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_append(), cluster.last_committed()))
@@ -88,10 +94,11 @@ def _require_conflict(cluster: FactCluster, node: FactServer, deleted: Log) -> N
 
 
 def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence[Entry], term: int | None) -> Log:
-    """A log with more entries, none of them newer than `term`. Entries of the same index and term end the same log."""
+    """Return `log` with the entries appended. Check Log Matching, and that no entry has a term above `term`."""
     segment = log.segment
     last = log.last
     for entry in entries:
+        # The fast path: an ordinary entry that continues the current segment.
         if entry.term == segment.term and entry.config is None is entry.changes and segment.fits(last + 1, entry.data):
             last += 1
             if last > segment.last:
@@ -108,6 +115,7 @@ def extended(cluster: FactCluster, node: FactServer, log: Log, entries: Sequence
 
 
 def _begin_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log, own_term: int | None) -> None:
+    """Check an entry that starts a segment. A term has only one leader, so a second segment of a term breaks Log Matching."""
     term = log.last_term() or 0
     index = log.last
     if own_term is not None and term > max(own_term, 1):
@@ -122,31 +130,28 @@ def _begin_segment(cluster: FactCluster, node: FactServer, before: Log, log: Log
         raise Violation(LOG_MATCHING, node.id, reason, evidence=(node.last_append(),))
     known = cluster.segments.setdefault(term, log.segment)
     if known is not log.segment:
-        holders = (
-            each for each in cluster.nodes.values() if each.log.has_prefix(Log(known, min(max(index, known.start), known.last)))
-        )
-        how = (
-            "with other data"
-            if before.segment is known or (before.segment is known.parent and index == known.start)
-            else "behind other entries"
-        )
+        rival_entry = Log(known, min(max(index, known.start), known.last))
+        holders = (other for other in cluster.nodes.values() if other.log.has_prefix(rival_entry))
+        has_same_predecessor = before.segment is known or (before.segment is known.parent and index == known.start)
+        how = "with other data" if has_same_predecessor else "behind other entries"
         reason = f"it has entry {index} of term {term} {how} than the leader of that term has written"
-        raise Violation(LOG_MATCHING, node.id, reason, evidence=(next((each.last_append() for each in holders), None),))
+        raise Violation(LOG_MATCHING, node.id, reason, evidence=(next((holder.last_append() for holder in holders), None),))
 
 
 def _note_change(cluster: FactCluster, node: FactServer, before: Log, log: Log, entry: Entry) -> None:
-    own = None if entry.config is None else membership(entry.config.voters, entry.config.outgoing)
+    """Check and record an entry that changes the membership."""
+    declared = None if entry.config is None else membership(entry.config.voters, entry.config.outgoing)
     # The leader's own fact may come later, or lack its role.
     is_new = log.last not in log.segment.changes and not cluster.is_bootstrap(log)
     if node.up and (is_new or node.role == "StateLeader"):
         _require_no_pending_change(cluster, node, before)
-        if own is not None:
-            memberships.require_entry_follows(cluster, node, before, own)
+        if declared is not None:
+            memberships.require_entry_follows(cluster, node, before, declared)
     log.segment.note_change(log.last, ())
     cluster.settled = None
-    if own is not None:
-        cluster.known_memberships.add(own)
-        if cluster.declared.setdefault(log, own) != own:
+    if declared is not None:
+        cluster.known_memberships.add(declared)
+        if cluster.declared.setdefault(log, declared) != declared:
             reason = f"it has entry {log.last} of term {entry.term} with other voters than another node"
             raise Violation(LOG_MATCHING, node.id, reason)
     node.members = cluster.declared.get(log) or node.membership()
@@ -162,28 +167,29 @@ def _require_no_pending_change(cluster: FactCluster, node: FactServer, log: Log)
 
 
 def update_members(cluster: FactCluster, node: FactServer) -> None:
-    """The log or the shown membership has changed."""
+    """Recompute the node's effective membership after its log or its reported membership has changed."""
     node.members = cluster.declared_in(node.log) or node.membership()
 
 
 def store(cluster: FactCluster, node: FactServer, log: Log) -> None:
-    """The entries are durable."""
+    """Record that `log` is durable on the node."""
     durable = node.durable
-    durable.log, durable.log_line = log, cluster.line
+    durable.log = log
+    durable.log_line = cluster.line
     note_held(node, log, node.term)
 
 
 def note_held(node: FactServer, log: Log, term: int) -> None:
-    """The node, which is in this term, counts as a holder of the entries from now on."""
+    """Count the node, which is in `term`, as a holder of all entries of `log` from now on."""
     segment = log.segment
     last = log.last
     held = node.held
-    while (had := held.get(segment.term, 0)) < last:
+    while (held_before := held.get(segment.term, 0)) < last:
         held[segment.term] = last
         if segment.term != term:
-            node.held_in_time.setdefault(segment.term, had)
-        if had:
-            return
+            node.held_in_time.setdefault(segment.term, held_before)
+        if held_before:
+            return  # The earlier segments were recorded when this one was first stored.
         segment, last = segment.parent, segment.start - 1
 
 
@@ -191,7 +197,7 @@ def note_held(node: FactServer, log: Log, term: int) -> None:
 
 
 def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
-    """A snapshot covers committed entries. It replaces a log that does not have its last entry."""
+    """Check that a snapshot covers only committed entries. It replaces a log that lacks its last entry."""
     covered = committed_log(cluster, node, fact.index, fact.term)
     if fact.voters:
         _require_membership(cluster, node, covered, membership(fact.voters, fact.outgoing))
@@ -201,14 +207,16 @@ def snapshot(cluster: FactCluster, node: FactServer, fact: Snapshot) -> None:
         cluster.show_membership(node, members)
     if not is_kept:
         node.durable.replace(covered)
-        node.log, node.log_line = covered, cluster.line
+        node.log = covered
+        node.log_line = cluster.line
     if fact.index > node.commit:
         cluster.commit(node, fact.index, cluster.highest_term)
     node.base = max(node.base, fact.index)
     if fact.restored:
-        node.applied, node.applied_line = fact.index, cluster.line
+        node.applied = fact.index
+        node.applied_line = cluster.line
     elif fact.restored is None:
-        node.snapshots = [*(each for each in node.snapshots if each > (node.applied or 0)), fact.index]
+        node.snapshots = [*(index for index in node.snapshots if index > (node.applied or 0)), fact.index]
     update_members(cluster, node)
     if not cluster.defers_writes:
         store(cluster, node, node.log)
@@ -230,7 +238,7 @@ def _require_membership(cluster: FactCluster, node: FactServer, covered: Log, ow
 
 
 def committed_log(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
-    """The committed log that ends with an entry. Raises Premature if it is not known, or not known to be committed."""
+    """Return the committed log that ends with an entry. Raise Premature if it is unknown, or not known to be committed."""
     if index <= cluster.committed.last:
         log = cluster.committed.at(index)
         if log.last_term() not in (None, term):
@@ -247,7 +255,7 @@ def committed_log(cluster: FactCluster, node: FactServer, index: int, term: int)
 
 
 def first_snapshot(cluster: FactCluster, node: FactServer, index: int, term: int) -> Log:
-    """The log of the snapshot with which a node starts for the first time. It may be from before the trace."""
+    """Return the log of the snapshot with which a node first starts. The snapshot may be older than the trace."""
     if cluster.snapshot_before is None and not cluster.segments:
         cluster.snapshot_before = cluster.stored_before(node.id, index)
         cluster.snapshot_before.segment.learn_term(index, term)
@@ -265,22 +273,22 @@ def _different_beginnings(node: FactServer) -> CannotBeJudged:
 
 def forget_compacted(cluster: FactCluster, through: int) -> None:
     """Forget the payloads up to a snapshot, except those in the logs of other nodes."""
-    kept = [range(each.base + 1, min(each.log.last, through) + 1) for each in cluster.nodes.values()]
-    if through - cluster.forgotten_through < max(_FORGET_EVERY, *(len(each) // 2 for each in kept)):
+    kept = [range(node.base + 1, min(node.log.last, through) + 1) for node in cluster.nodes.values()]
+    if through - cluster.forgotten_through < max(_FORGET_EVERY, *(len(indexes) // 2 for indexes in kept)):
         return
     cluster.forgotten_through = through
     for segment in cluster.segments.values():
         if segment.start <= through:
-            segment.forget_payloads(through, [each for each in kept if each])
+            segment.forget_payloads(through, [indexes for indexes in kept if indexes])
 
 
 def forget_lost(cluster: FactCluster, node: FactServer) -> None:
-    """A leader that has crashed may write other entries in the same term, if it has lost them and no other node has them."""
+    """Forget the entries that a crashed leader has lost and no other node has. It may write others in the same term."""
     segment = node.log.segment
     if not cluster.defers_writes or segment.term is None or not rules.has_led(cluster, node, segment.term):
         return
-    others = (common_prefix(each.log, node.log) for each in cluster.nodes.values() if each is not node)
-    last = max(*others, *(each.held.get(segment.term, 0) for each in cluster.nodes.values()), 0)
+    others = (common_prefix(other.log, node.log) for other in cluster.nodes.values() if other is not node)
+    last = max(*others, *(holder.held.get(segment.term, 0) for holder in cluster.nodes.values()), 0)
     if last < segment.start:
         del cluster.segments[segment.term]
         segment.parent.children[segment.start, segment.term].remove(segment)

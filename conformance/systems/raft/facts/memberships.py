@@ -1,6 +1,10 @@
-"""Which membership counts for an election or a commit, and which may follow which (Raft paper, section 6; thesis, chapter 4).
+"""The rules about membership changes in a `raft-facts` trace (Raft paper, section 6; thesis, chapter 4).
 
-One that an entry states in `config` counts from its append on. One that results from `changes` counts once the node shows it.
+The first half tells `quorums` which voters count for an election or a commit. A trace often leaves several possibilities, so
+the functions return all of them. The second half checks that successive memberships have overlapping quorums.
+
+Libraries differ in when a change takes effect. A membership that an entry states in `config` counts as soon as it is appended.
+One that results from an entry's `changes` counts once the node reports it.
 """
 
 from __future__ import annotations
@@ -54,27 +58,27 @@ def _find_leaders(cluster: FactCluster, term: int) -> Iterable[FactServer]:
     """Return the leader of a term or, without a fact about it, the nodes that may have been elected."""
     if reign := cluster.reigns.get(term):
         return (cluster.nodes[reign.leader],)
-    candidates = [each for each in cluster.nodes.values() if cluster.vote_of(each.id, term) == each.id]
+    candidates = [node for node in cluster.nodes.values() if cluster.vote_of(node.id, term) == node.id]
     return candidates or cluster.nodes.values()
 
 
 def _keep_known(cluster: FactCluster, options: list[Membership], log: Log) -> list[Membership]:
-    """A node that names no voters has those with which the others have started, until an entry changes them."""
-    known = [each for each in options if each != NOBODY]
+    """Drop the unknown memberships. If none is left and no entry has changed the voters, use those that nodes started with."""
+    known = [members for members in options if members != NOBODY]
     if known or log.last_change():
         return known
-    return [each.first_members for each in cluster.nodes.values() if each.first_members != NOBODY]
+    return [node.first_members for node in cluster.nodes.values() if node.first_members != NOBODY]
 
 
 def require_voter(cluster: FactCluster, node: FactServer) -> None:
-    """A leader is a voter, or was one before the last change, which may need it to be committed (Raft thesis, 4.2.2)."""
+    """Require that a new leader is a voter, or was one before a change that it may have to commit (Raft thesis, 4.2.2)."""
     change = node.log.last_change()
     if change and Config not in cluster.hooks and cluster.declared_in(node.log) is None:
         return
     options = [*list_for_election(cluster, node), *node.list_memberships_since(node.log)]
     if change > node.commit:
         options.append(_find_membership(cluster, node, node.log.at(change - 1)))
-    voters = {voter for each in options for half in each for voter in half}
+    voters = {voter for members in options for half in members for voter in half}
     if voters and node.id not in voters:
         reason = f"it becomes leader, but is none of the voters {shown(*options[0])}"
         raise Violation(CONFIG_CHANGE, node.id, reason, evidence=(node.last_append(),))
@@ -101,12 +105,12 @@ def can_follow(old: Membership, new: Membership) -> bool:
 
 
 def require_entry_follows(cluster: FactCluster, node: FactServer, before: Log, new: Membership) -> None:
-    """The membership that an entry states can follow that of the log before it. Raises Premature."""
+    """Raise Premature unless the membership that an entry states can follow that of the log before it."""
     _require_succession(cluster, node, _find_membership(cluster, node, before), new)
 
 
 def require_shown_follows(cluster: FactCluster, node: FactServer, new: Membership) -> None:
-    """The membership that a node takes can follow its present one. Raises Premature."""
+    """Raise Premature unless the membership that a node reports can follow its current one."""
     # A snapshot may take a follower to any membership that another node has had.
     is_restored = node.role != "StateLeader" and new in cluster.known_memberships
     if not is_restored and not cluster.is_bootstrap(node.log):
@@ -128,7 +132,10 @@ def _require_succession(cluster: FactCluster, node: FactServer, old: Membership,
 
 
 def require_kept(cluster: FactCluster, node: FactServer, log: Log, own: Membership) -> None:
-    """A node restarts with voters that the cluster has had. A crash may have taken the fact about the result of `changes`."""
+    """Require that a node restarts with voters that the cluster has had.
+
+    The result of an entry with `changes` is exempt, since the crash may have come before its fact was printed.
+    """
     if NOBODY in (own, node.membership()) or own in cluster.known_memberships:
         return
     if not log.last_change() or cluster.declared_in(log) is not None:

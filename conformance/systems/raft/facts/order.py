@@ -1,6 +1,10 @@
-"""The order in which facts are judged: that of one file, or one in which the files of several nodes can have happened.
+"""Feeds the lines of `raft-facts` traces to the checker in causal order.
 
-The facts of a node keep their order. A fact that needs one of another node waits for it, so no clock is necessary.
+A single file is checked line by line (`Order.follow`). The files of several nodes are interleaved (`Order.merge`), and the
+facts of each node keep their order. A fact that depends on another node, such as a commit whose entry no majority has stored
+yet, raises `Premature` and waits in a queue until its cause has been read. So no common clock is necessary.
+
+Before a violation is reported, the following facts are searched for signs that the trace is only damaged or out of order.
 """
 
 from __future__ import annotations
@@ -21,20 +25,20 @@ from kubeproof.conformance.systems.raft.trace.times import seconds
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
 _LOOK_BEHIND = 1000
-"""So many facts after a violation are read to see whether the trace is damaged."""
+"""How many facts after a violation are read to find out whether the trace is damaged."""
 _ENTRIES_AHEAD = 256
-"""Without a clock, a node gets at most so far ahead of the others, whose entries it must not have forgotten yet."""
+"""Without a clock, how many entries a node may get ahead of the others, so that their entries are not forgotten too early."""
 LINE_BITS = 40
-"""The number of a fact has its line in so many bits, and its file above them."""
+"""A fact's number has its line in this many low bits, and the index of its file above them."""
 
 
 def line_of(number: int) -> int:
-    """The line of a fact in its file."""
+    """Return the line within its file of the fact with this number."""
     return number & ((1 << LINE_BITS) - 1)
 
 
 class Failure(Exception):
-    """A fact is a violation, or cannot be judged."""
+    """Raised for a fact that is a violation or cannot be checked."""
 
     def __init__(self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged) -> None:
         self.number = number
@@ -43,10 +47,10 @@ class Failure(Exception):
 
 
 class Order:
-    """Gives the facts to the steps, and counts them. Its methods raise Failure."""
+    """Passes the facts to their handlers in `steps`, and counts them. Its methods raise Failure."""
 
     def __init__(self, readers: Sequence[FactReader], *, merges: bool, clock_skew: float | None) -> None:
-        versions = [each for reader in readers for each in reader.versions]
+        versions = [version for reader in readers for version in reader.versions]
         self.count = 0
         self.skew = max((skew for _, skew in versions if skew is not None), default=None)
         if clock_skew is not None:
@@ -60,7 +64,7 @@ class Order:
         self._goes_back: tuple[int, lines.Fact] | None = None
 
     def _time(self, number: int, fact: lines.Fact) -> float:
-        """The time of a fact; without one, that of the node's fact before. A time that goes back is noted."""
+        """Return the time of a fact, or else that of the node's previous fact. Remember the first time that goes backwards."""
         last = self._times.get(fact.node, -inf)
         if fact.time is None or isnan(time := seconds(fact.time)):
             if last == -inf and self._merges:
@@ -81,24 +85,28 @@ class Order:
     def _reviewed(
         self, number: int, fact: lines.Fact, error: Violation | CannotBeJudged, following: Sequence[damage.Numbered]
     ) -> Failure:
-        """A violation stands unless the facts after it show that the trace is damaged."""
+        """Return the failure to report: the given error, unless the following facts reveal that the trace is damaged."""
         node = self.cluster.nodes.get(error.node) if isinstance(error, Violation) else None
         if node is not None and not isinstance(fact, lines.Start | lines.Append | lines.Snapshot):
-            own = [each for each in following if str(each[1].node) == node.id]
-            if found := damage.next_gap(node, own):
-                return Failure(*found[0], found[1])
-            if isinstance(fact, lines.Apply) and not self.is_exact and (late := damage.late_apply(node, (number, fact), own)):
+            own_facts = [numbered for numbered in following if str(numbered[1].node) == node.id]
+            if gap := damage.next_gap(node, own_facts):
+                return Failure(*gap[0], gap[1])
+            if (
+                isinstance(fact, lines.Apply)
+                and not self.is_exact
+                and (late := damage.late_apply(node, (number, fact), own_facts))
+            ):
                 early = node.applied_line if late == number else number
                 return Failure(early, fact, damage.out_of_order("the apply of an earlier entry", line_of(late)))
         if not self._merges:  # what comes too early may be the fact itself
-            for each in following:
-                self._time(*each)
+            for numbered in following:
+                self._time(*numbered)
         return self._failure(number, fact, error)
 
     # ---- one file
 
     def follow(self) -> None:
-        """Judge the facts of the only file as they stand there."""
+        """Check the facts of a single file in the order of its lines."""
         cluster = self.cluster
         table = steps.STEPS
         facts = self._readers[0].facts
@@ -122,12 +130,14 @@ class Order:
             self.count = count
 
     def _search(self, line: int, fact: lines.Fact, premature: Premature, rest: Iterator[tuple[int, lines.Fact]]) -> Failure:
-        """A fact lacks its cause. If that comes later in a file that may be out of order, the file is what is wrong."""
+        """Search the rest of the file for a fact's missing cause. If it comes later, blame the file instead of the library."""
         cluster = self.cluster
         error = premature.explain(())
+        if self.is_exact:
+            return self._failure(line, fact, error)
         latest = inf if self.skew is None or fact.time is None else self._times.get(fact.node, inf) + self.skew
         ignored: set[lines.Id] = set()
-        for later_line, later in () if self.is_exact else rest:
+        for later_line, later in rest:
             if later.node in ignored or isinstance(later, lines.Apply) or self._time(later_line, later) > latest:
                 continue
             if later.node == fact.node and not _completes_write(later, fact):
@@ -143,6 +153,7 @@ class Order:
                 if isinstance(later, lines.Start | lines.Append | lines.Snapshot):
                     ignored.add(later.node)
                 continue
+            # Retry the fact. Any outcome but Premature means that `later` was its missing cause.
             cluster.line = line
             with suppress(Premature):
                 with suppress(Violation, CannotBeJudged):
@@ -153,29 +164,33 @@ class Order:
     # ---- several files
 
     def merge(self) -> None:
-        """Judge the facts of all files: by their times, else by the terms of their nodes, and always after their causes."""
+        """Check the facts of all files: ordered by their times, else by the terms of their nodes, and always after their
+        causes.
+        """
         files = [_File(at << LINE_BITS, reader.facts) for at, reader in enumerate(self._readers)]
         waiting: dict[str, _Waiting] = {}
-        files = [each for each in files if self._read(each)]
+        files = [source for source in files if self._read(source)]
         try:
             while files:
-                file = min(files, key=lambda each: (each.node in waiting, each.key))
+                file = min(files, key=lambda source: (source.node in waiting, source.key))
                 if self.skew is not None and file.node not in waiting:
                     self._require_in_time(waiting, file.next.time)
                 if not self._advance(file, waiting):
                     files.remove(file)
                 self._resume(waiting)
         except Failure as failure:
-            following = [each[1:] for queue in waiting.values() for each in queue.facts]
+            following = [queued[1:] for queue in waiting.values() for queued in queue.facts]
             for file in files:
                 following += [file.next[1:], *((file.first + line, fact) for line, fact in _first(file.facts))]
-            following = [each for each in following if each[0] != failure.number]
+            following = [numbered for numbered in following if numbered[0] != failure.number]
             raise self._reviewed(failure.number, failure.fact, failure.error, following) from None
         if waiting:
             raise self._never(waiting)
 
     def _advance(self, file: _File, waiting: dict[str, _Waiting]) -> bool:
-        """Judge the facts of a file that are equally early, until one has to wait. Returns whether the file has more."""
+        """Check a file's next facts while their sort key stays the same and none has to wait. Return whether the file has
+        more.
+        """
         key = file.key
         while True:
             if (queue := waiting.get(file.node)) is not None:
@@ -193,7 +208,8 @@ class Order:
             return False
         number = file.first + found[0]
         fact = found[1]
-        file.node, file.next = str(fact.node), _Numbered(self._time(number, fact), number, fact)
+        file.node = str(fact.node)
+        file.next = _Numbered(self._time(number, fact), number, fact)
         node = self.cluster.nodes.get(file.node)
         if node is None:
             file.key = file.next.time, fact.term if isinstance(fact, lines.Start) else 0, 0
@@ -213,6 +229,7 @@ class Order:
         return None
 
     def _resume(self, waiting: dict[str, _Waiting]) -> None:
+        """Retry the waiting facts until none makes progress."""
         before = -1
         while waiting and before != self.count:
             before = self.count
@@ -225,26 +242,27 @@ class Order:
                     queue.premature = premature
 
     def _require_in_time(self, waiting: dict[str, _Waiting], now: float) -> None:
-        """A cause is not later than its effect, apart from the skew of the clocks."""
+        """Fail if a fact has waited for longer than the clock skew, since a cause cannot be later than its effect."""
         for node, queue in waiting.items():
             if -inf < queue.facts[0].time < now - (self.skew or 0):
                 raise self._never({node: queue}, waiting)
 
     def _never(self, waiting: dict[str, _Waiting], others: Container[str] = ()) -> Failure:
-        """Facts wait for a cause that does not come. A damaged trace explains that better than a violation does."""
+        """Return the failure for facts whose cause never comes. Prefer a damaged trace to a violation, then the earliest."""
         failures = []
         for queue in waiting.values():
             time, number, fact = queue.facts[0]
             term = self.cluster.nodes[str(fact.node)].term if str(fact.node) in self.cluster.nodes else 0
-            last = {str(node): each for node, each in self._times.items()}
+            last = {str(node): last_time for node, last_time in self._times.items()}
+            # The running nodes whose files may simply end too early to contain the cause.
             incomplete = [
-                each.id
-                for each in self.cluster.nodes.values()
-                if each.up and each.term <= term and each.id not in waiting and each.id not in others
-                if last.get(each.id, -inf) <= time + (self.skew or 0)
+                other.id
+                for other in self.cluster.nodes.values()
+                if other.up and other.term <= term and other.id not in waiting and other.id not in others
+                if last.get(other.id, -inf) <= time + (self.skew or 0)
             ]
             failures.append((time, self._failure(number, fact, queue.premature.explain(incomplete))))
-        return min(failures, key=lambda each: (isinstance(each[1].error, Violation), each[0]))[1]
+        return min(failures, key=lambda timed: (isinstance(timed[1].error, Violation), timed[0]))[1]
 
 
 def _completes_write(later: lines.Fact, fact: lines.Fact) -> bool:
@@ -255,7 +273,7 @@ def _completes_write(later: lines.Fact, fact: lines.Fact) -> bool:
 
 
 def _first(facts: Iterator[damage.Numbered]) -> list[damage.Numbered]:
-    """The next facts, as far as they can be read."""
+    """Read the next facts, up to the limit or a damaged line."""
     first: list[damage.Numbered] = []
     with suppress(InvalidInput):
         first.extend(islice(facts, _LOOK_BEHIND))
@@ -270,7 +288,7 @@ class _Numbered(NamedTuple):
 
 @dataclass(slots=True)
 class _File:
-    """`first` is the number of its line 0. `key` says how early its next fact is, which is one of `node`."""
+    """A file that is being merged. `first` is the number of its line 0. `node` and the sort `key` belong to its `next` fact."""
 
     first: int
     facts: Iterator[tuple[int, lines.Fact]]
@@ -281,7 +299,7 @@ class _File:
 
 @dataclass(slots=True)
 class _Waiting:
-    """The facts of a node, of which the first waits."""
+    """The queued facts of a node. The first one waits for its cause, and blocks the others."""
 
     premature: Premature
     facts: deque[_Numbered]

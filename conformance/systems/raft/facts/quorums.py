@@ -1,4 +1,11 @@
-"""The majorities behind elections and commits: by what the nodes have stored, or by the responses if messages are printed."""
+"""Checks that a majority stands behind each election and each commit in a `raft-facts` trace.
+
+If the trace has messages, the votes and acknowledgements that the leader received are counted. Otherwise, what the nodes have
+stored is counted. A "holder" of an entry is a node that has stored it, and a log is "chosen" if a leader can have committed it.
+
+A missing majority raises `Premature`, since the other nodes' facts may not have been read yet. If they never come, `_blame`
+decides whether an incomplete trace can explain that. Only otherwise is it a violation.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +69,7 @@ def _counts_own_vote(cluster: FactCluster, node: FactServer, term: int, options:
     if stored := cluster.vote_of(node.id, term):
         return stored == node.id
     # A sole voter has no rival. In tikv's raft it is leader before its vote is written.
-    return any(is_quorum((node.id,), each) for each in options)
+    return any(is_quorum((node.id,), members) for members in options)
 
 
 def _may_have_voted(cluster: FactCluster, node: FactServer, term: int) -> bool:
@@ -71,7 +78,7 @@ def _may_have_voted(cluster: FactCluster, node: FactServer, term: int) -> bool:
 
 
 def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
-    """A leader moves the commit index of the cluster. Returns whether it has done so in its own term; raises Premature."""
+    """Check that a leader may advance the cluster's commit index, or raise Premature. Return whether the entry is of its term."""
     term = node.term
     segment = node.log.segment
     if segment.term != term or index < segment.start:
@@ -93,14 +100,14 @@ def require_counted(cluster: FactCluster, node: FactServer, index: int) -> bool:
         options = memberships.list_for_commit(cluster, node.log.at(index))
         if not options:
             return True
-        if not any(is_quorum(holders, each) for each in options):
+        if not any(is_quorum(holders, members) for members in options):
             raise _too_few_holders(cluster, node, node.log.at(index), options, holders)
     cluster.checked.add(COMMIT_QUORUM.id)
     return True
 
 
 def require_chosen(cluster: FactCluster, node: FactServer, log: Log) -> None:
-    """The node takes a log for committed, of which no leader has said so. A quorum has stored it. Raises Premature."""
+    """Raise Premature unless a quorum has stored a log that the node treats as committed before any leader has reported that."""
     if cluster.is_bootstrap(log):
         cluster.assumptions += 1
     elif not _is_chosen(cluster, log, in_time=False):
@@ -109,11 +116,11 @@ def require_chosen(cluster: FactCluster, node: FactServer, log: Log) -> None:
 
 
 def require_applicable(cluster: FactCluster, node: FactServer, index: int) -> None:
-    """The state machine of a starting node is ahead of its log, so others have committed that far. Raises Premature."""
+    """Raise Premature unless others have committed up to `index`, which a starting node has applied beyond its own log."""
     if index <= cluster.committed.last:
         return
-    logs = (Log(each, index) for each in cluster.segments.values() if each.start <= index <= each.last)
-    if any(is_chosen(cluster, each) for each in logs):
+    logs = (Log(segment, index) for segment in cluster.segments.values() if segment.start <= index <= segment.last)
+    if any(is_chosen(cluster, log) for log in logs):
         return
 
     def explain(_incomplete: Container[str]) -> Violation:
@@ -124,27 +131,30 @@ def require_applicable(cluster: FactCluster, node: FactServer, index: int) -> No
 
 
 def is_chosen(cluster: FactCluster, log: Log, *, in_time: bool = False) -> bool:
-    """Whether a leader can have committed the log."""
+    """Return whether a leader can have committed the log."""
     return cluster.committed.has_prefix(log) or cluster.is_bootstrap(log) or _is_chosen(cluster, log, in_time=in_time)
 
 
 def _is_chosen(cluster: FactCluster, log: Log, *, in_time: bool) -> bool:
-    """Whether a quorum has stored the last entry, or the first of a later term behind it: `in_time` in that entry's term."""
+    """Return whether a quorum has stored the log's last entry, or the first entry of a later term that follows it.
+
+    With `in_time`, a node counts only if it stored that entry during the entry's own term.
+    """
     if _has_quorum(cluster, log, in_time=in_time):
         return True
-    firsts = (Log(each, each.start) for each in cluster.segments.values() if each.start > log.last)
-    return any(each.has_prefix(log) and _has_quorum(cluster, each, in_time=in_time) for each in firsts)
+    firsts = (Log(segment, segment.start) for segment in cluster.segments.values() if segment.start > log.last)
+    return any(first.has_prefix(log) and _has_quorum(cluster, first, in_time=in_time) for first in firsts)
 
 
 def _has_quorum(cluster: FactCluster, entry: Log, *, in_time: bool) -> bool:
-    """Whether the leader that wrote an entry can have counted a quorum for it. That is assumed if its voters are unknown."""
+    """Return whether the leader that wrote an entry can have counted a quorum for it. Assume so if its voters are unknown."""
     holders = _holders(cluster, entry, in_time=in_time)
     if cluster.settled is not None:  # Most entries count by the same membership as the one before.
         first, members = cluster.settled
         if entry.segment is first.segment and entry.last >= first.last and is_quorum(holders, members):
             return True
     options = memberships.list_for_commit(cluster, entry)
-    if not any(is_quorum(holders, each) for each in options):
+    if not any(is_quorum(holders, option) for option in options):
         return not options
     if len({*options}) == 1 and entry.segment.last_change(entry.segment.last) <= entry.last:
         cluster.settled = entry, options[0]
@@ -153,13 +163,13 @@ def _has_quorum(cluster: FactCluster, entry: Log, *, in_time: bool) -> bool:
 
 
 def _holders(cluster: FactCluster, log: Log, *, in_time: bool) -> set[str]:
-    """The nodes that have stored the last entry of a log. Its leader, too, counts only once its write is durable (etcd#14370)."""
+    """Return the nodes that have stored a log's last entry. The leader, too, counts only once it is durable (etcd#14370)."""
     term = log.segment.term
     index = log.last
     return {
-        each.id
-        for each in cluster.nodes.values()
-        if each.held.get(term, 0) >= index and not (in_time and each.held_in_time.get(term, index) < index)
+        node.id
+        for node in cluster.nodes.values()
+        if node.held.get(term, 0) >= index and not (in_time and node.held_in_time.get(term, index) < index)
     }
 
 
@@ -175,8 +185,8 @@ def _older_term(cluster: FactCluster, node: FactServer, index: int) -> Premature
 def _too_few_holders(cluster: FactCluster, node: FactServer, log: Log, options: list[Membership], holders: set[str]) -> Premature:
     def violation() -> Violation:
         members = options[0]
-        others = (cluster.nodes[each] for each in sorted({*members.voters, *members.outgoing} & cluster.nodes.keys()))
-        shown = safety.acknowledgements(node) or [*filter(None, (each.last_append() for each in others))]
+        others = (cluster.nodes[voter] for voter in sorted({*members.voters, *members.outgoing} & cluster.nodes.keys()))
+        shown = safety.acknowledgements(node) or [*filter(None, (other.last_append() for other in others))]
         return safety.too_few_holders(node, members, log.last, holders, shown)
 
     needs = f"entry {log.last} on a majority"
@@ -189,34 +199,34 @@ def _blame(
     cluster: FactCluster,
     node: FactServer,
     options: list[Membership],
-    have: set[str],
+    supporters: set[str],
     incomplete: Container[str],
     needs: str,
-    deed: str,
+    action: str,
 ) -> CannotBeJudged | None:
-    """What the trace lacks, if that may be why the nodes are no quorum."""
+    """Return an error about the trace, if missing files or hooks may be why the supporters are no quorum."""
     reign = cluster.reigns.get(node.term)
     leader = node.id if reign is None else reign.leader
-    lacks_own_write = any(is_quorum({*have, leader}, each) for each in options)
+    lacks_own_write = any(is_quorum({*supporters, leader}, option) for option in options)
 
     def is_silent(name: str) -> bool:
-        """A node that joins later may just have got nothing yet."""
+        """Return whether an expected node has stored nothing. For a node that joins later, that would be normal."""
         other = cluster.nodes.get(name)
         return other is not None and name in cluster.expected and not other.held and not other.durable.term
 
     causes: tuple[tuple[Callable[[str], bool], str], ...] = (
-        (lambda each: each not in cluster.nodes, "has no facts: give the files of all nodes, with --merge"),
-        (lambda each: each in incomplete, "has no more facts: copy the files after all nodes have stopped, and flush them"),
+        (lambda voter: voter not in cluster.nodes, "has no facts: give the files of all nodes, with --merge"),
+        (lambda voter: voter in incomplete, "has no more facts: copy the files after all nodes have stopped, and flush them"),
         (
-            lambda each: is_silent(each) and not lacks_own_write,
+            lambda voter: is_silent(voter) and not lacks_own_write,
             "has stored nothing: its hooks for term, vote and append, or for stored, are probably missing; "
-            f"if they are connected, the library has a bug: node {node.id} has {deed} without a quorum",
+            f"if they are connected, the library has a bug: node {node.id} has {action} without a quorum",
         ),
     )
     for is_cause, advice in causes:
         for members in options:
-            lacking = sorted(each for each in {*members.voters, *members.outgoing} - have if is_cause(each))
-            if is_quorum({*have, *lacking}, members):
+            lacking = sorted(voter for voter in {*members.voters, *members.outgoing} - supporters if is_cause(voter))
+            if is_quorum({*supporters, *lacking}, members):
                 return CannotBeJudged(f"expected {needs}, but node {lacking[0]} {advice}")
     change = node.log.last_change()
     if change and Config not in cluster.hooks and node.log.at(change) not in cluster.declared:
