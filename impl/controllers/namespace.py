@@ -77,7 +77,7 @@ def _empty(name: str, age: float) -> Generator[Request, Response, list[Remaining
         return [pods]
     remaining = []
     for resource in (yield from _resources()):
-        remaining.append((yield from _delete(resource, name, age)))  # noqa: PERF401 - a comprehension cannot yield
+        remaining.append((yield from _delete(resource, name, age)))
     return [each for each in remaining if each]
 
 

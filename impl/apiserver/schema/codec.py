@@ -116,7 +116,7 @@ def _list(convert_element: Convert, zero: Zero, *, is_strict: bool) -> Convert:
         found: list[Any] = []
         try:
             for each in value:
-                found.append(zero() if each is None else convert_element(each))  # noqa: PERF401 (its length is the position)
+                found.append(zero() if each is None else convert_element(each))
         except NotDecodable as error:
             raise error.inside(f"[{len(found)}]") from None
         return found

@@ -80,7 +80,7 @@ def validate(review: Review, webhooks: Iterable[Object]) -> Operation[None]:
     invoked = []
     for webhook in webhooks:
         if found := (yield from invocation(review, webhook)):
-            invoked.append(found)  # noqa: PERF401 - a comprehension cannot yield
+            invoked.append(found)
     results = yield from made([each.call for each in invoked], review.context.webhooks)
     errors = []
     for each, result in zip(invoked, results, strict=True):
