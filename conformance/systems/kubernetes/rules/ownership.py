@@ -1,4 +1,11 @@
-"""Rules about what is deleted with something else: dependents, the contents of namespaces, and tokens."""
+"""Rules about cascading deletion: the garbage collector, the namespace controller, finalizers and service account tokens.
+
+These controllers delete an object because another one is deleted, so their mistakes either destroy data or leak it. The rules
+about writes check that each deletion was justified, and the `@converged` rules check that no garbage is left (see rule.py). A
+few rules cover other derived objects: the defaults of a namespace, aggregated ClusterRoles and ephemeral claims.
+
+An object is "being deleted" while it has a deletion timestamp, and "removed" once it has left the store.
+"""
 
 from __future__ import annotations
 
@@ -59,6 +66,7 @@ def _name_all(values: list[Object]) -> str:
 
 
 def _waits(owner: Object | None, finalizer: str = FOREGROUND) -> bool:
+    """Whether an owner is being deleted, and is held by a finalizer of the garbage collector."""
     return is_deleted(owner) and finalizer in finalizers(owner)
 
 
@@ -78,7 +86,7 @@ def _known_dependents(history: History, owner: str, *, must_block: bool = False)
         {uid(value): value for value in state.dependents(owner) if not must_block or _blocks(value, owner)}
         for state in (history.oldest, history.objects)
     )
-    return [value for its_uid, value in present.items() if its_uid in observed]
+    return [value for dependent_uid, value in present.items() if dependent_uid in observed]
 
 
 @on_collection(when=DELETES)
@@ -88,8 +96,8 @@ def owned_objects_stay(write: Write, history: History) -> Finding:
     value = write.old or {}
     references = owners(write.old)
     present = [reference for reference in references if history.before.owner(value, reference)]
-    solid = [reference for reference in present if not _has_waited(history, value, reference)]
-    return expect(references and not solid, "only removed or waiting owners", _name_all(solid) or "no owner")
+    live_owners = [reference for reference in present if not _has_waited(history, value, reference)]
+    return expect(references and not live_owners, "only removed or waiting owners", _name_all(live_owners) or "no owner")
 
 
 @on_collection(when=UPDATES)
@@ -98,8 +106,8 @@ def references_stay(write: Write, history: History) -> Finding:
     outlives its owner."""
     kept = [reference["uid"] for reference in owners(write.new)]
     lost = [reference for reference in owners(write.old) if reference["uid"] not in kept]
-    solid = [reference for reference in lost if not is_deleted(history.before.owner(write.value, reference))]
-    return expect(not solid, "to lose only deleted owners", _name_all(solid)) if lost else None
+    live_owners = [reference for reference in lost if not is_deleted(history.before.owner(write.value, reference))]
+    return expect(not live_owners, "to lose only deleted owners", _name_all(live_owners)) if lost else None
 
 
 @on_collection(when=(UPDATES, REMOVES))
@@ -123,8 +131,8 @@ def deletions_propagate(write: Write, history: History) -> Finding:
     if not write.deletes:
         if all(_blocks(write.new, owner["uid"]) or not _blocks(value, owner["uid"]) for owner in owners(write.new)):
             return None
-        has_circle = any(_waits(dependent) for state in history.recent() for dependent in state.dependents(uid(value)))
-        return expect(has_circle, "a dependent in foreground deletion before it unblocks its owners", "none")
+        has_cycle = any(_waits(dependent) for state in history.recent() for dependent in state.dependents(uid(value)))
+        return expect(has_cycle, "a dependent in foreground deletion before it unblocks its owners", "none")
     if any(_waits(history.before.owner(value, owner)) for owner in owners(value)) and _known_dependents(history, uid(value)):
         return expect(FOREGROUND in new, f"the finalizer {FOREGROUND}", new)
     if not old:
@@ -151,7 +159,7 @@ def garbage_is_collected(history: History) -> Finding:
         if _waits(value, ORPHAN) or (_waits(value) and not is_blocked):
             return Violation("no finalizer of the garbage collector", finalizers(value), value)
         if not namespace(value):
-            continue  # It is left alone if it names an owner of a kind that has namespaces.
+            continue  # The garbage collector ignores a cluster-scoped object that names a namespaced owner.
         if not objects.get("namespaces", namespace(value), ""):
             return Violation("a namespace that exists", f"the removed {namespace(value)}", value)
         lost = [reference for reference in owners(value) if not objects.owner(value, reference)]
@@ -163,8 +171,8 @@ def garbage_is_collected(history: History) -> Finding:
 @on(WRITE, by=NAMESPACES, when=DELETES, reads="namespaces", source=EMPTYING)
 def only_deleted_namespaces_are_emptied(write: Write, history: History) -> Finding:
     """The namespace controller deletes objects only in a namespace that is being deleted. Otherwise a team loses everything."""
-    found = history.objects.get("namespaces", namespace(write.value), "")
-    return expect(is_deleted(found), "a deletion timestamp", "none", found)
+    namespace_object = history.objects.get("namespaces", namespace(write.value), "")
+    return expect(is_deleted(namespace_object), "a deletion timestamp", "none", namespace_object)
 
 
 @on(WRITE, by=NAMESPACES, when=DELETES, reads="pods", needs=SCRIPT, source=EMPTYING)
@@ -235,14 +243,14 @@ def tokens_stay(write: Write, history: History) -> Finding:
     """The token of a service account is deleted only if the account is removed. Otherwise its clients are locked out."""
     token = write.value
     annotations = at(token, "metadata", "annotations") or {}
-    its_name = annotations.get("kubernetes.io/service-account.name", "")
+    account_name = annotations.get("kubernetes.io/service-account.name", "")
     # That the account did not exist before its token did is no reason.
     for state in history.fresh("serviceaccounts", "secrets"):
         if state.with_uid("secrets", uid(token)):
-            account = state.get("serviceaccounts", its_name, namespace(token))
+            account = state.get("serviceaccounts", account_name, namespace(token))
             if account is None or annotations.get("kubernetes.io/service-account.uid") not in (None, "", uid(account)):
                 return True
-    return Violation(f"that the ServiceAccount {its_name} is removed", "that it exists")
+    return Violation(f"that the ServiceAccount {account_name} is removed", "that it exists")
 
 
 @converged("namespaces", "serviceaccounts", "configmaps", source=ACCOUNTS + "#serviceaccount-controller")
@@ -250,15 +258,15 @@ def namespaces_are_furnished(history: History) -> Finding:
     """Each namespace has a default service account and the root certificates. A deleted one remains only while it waits for
     others. Otherwise pods cannot start in it, or its name cannot be used again."""
     objects = history.objects
-    for found in objects.all("namespaces"):
-        if is_deleted(found):
-            is_held = finalizers(found) or {*items(found, "spec", "finalizers")} - {"kubernetes"}
-            if not is_held and not any(map(is_deleted, objects.within(name(found)))):
-                return Violation("its removal", "a deletion that waits for nothing", found)
+    for namespace_object in objects.all("namespaces"):
+        if is_deleted(namespace_object):
+            is_held = finalizers(namespace_object) or {*items(namespace_object, "spec", "finalizers")} - {"kubernetes"}
+            if not is_held and not any(map(is_deleted, objects.within(name(namespace_object)))):
+                return Violation("its removal", "a deletion that waits for nothing", namespace_object)
             continue
-        for kind, its_name in ("serviceaccounts", "default"), ("configmaps", "kube-root-ca.crt"):
-            if not objects.get(kind, its_name, name(found)):
-                return Violation(f"{kind}/{its_name} in it", "none", found)
+        for kind, object_name in ("serviceaccounts", "default"), ("configmaps", "kube-root-ca.crt"):
+            if not objects.get(kind, object_name, name(namespace_object)):
+                return Violation(f"{kind}/{object_name} in it", "none", namespace_object)
     return True
 
 

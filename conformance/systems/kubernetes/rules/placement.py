@@ -1,4 +1,12 @@
-"""Rules about the scheduler: what the filters guarantee, stated anew from the documentation of Kubernetes, and preemption."""
+"""Rules about the scheduler: each binding passes its filters, pods that fit get bound, and preemption is justified.
+
+The filters (node affinity, taints, capacity, host ports, pod affinity, topology spread and volumes) are written from
+Kubernetes' documentation, independently of impl/scheduler. Each is a function of a pod, a node and a `Cache`.
+
+The scheduler decides on an informer cache that may be stale, plus the pods that it has "assumed" on nodes but not yet bound. So
+the decorator `_filter`, which turns a filter into a rule (see rule.py), reports a binding only if it fails both in the present
+state and in every cache that the scheduler could have had.
+"""
 
 from __future__ import annotations
 
@@ -48,9 +56,10 @@ on_preemption = partial(on, "pods", by=SCHEDULER, when=DELETES, source=f"{PRIORI
 
 
 class Cache(NamedTuple):
-    """What the scheduler knew when it chose a node: some `pods` for certain, and the `objects` of other kinds.
+    """Bounds on what the scheduler knew when it chose a node.
 
-    It may also have counted the `possible` versions of bound pods, and have assumed the `pending` ones on any node.
+    It knew the `pods` for certain, and the `objects` of other kinds. It may also have counted the `possible` versions of bound
+    pods, and may have assumed the `pending` pods on any node.
     """
 
     objects: Objects
@@ -67,19 +76,22 @@ class Cache(NamedTuple):
         return _placed(self.pods.on_node("pods", name(node)), pod)
 
     def find_peers(self, pod: Object, term: Object) -> list[Object]:
-        """Return the other pods that occupy any node, and that a term or a constraint of a pod is about."""
-        within = [None] if "namespaceSelector" in term else term.get("namespaces") or [namespace(pod)]
-        wanted = (at(term, "labelSelector", "matchLabels") or {}).items()  # This cheap test spares most pods the others.
-        pods = (other for its_name in within for other in self.pods.all("pods", its_name))
+        """Return the other bound pods that an affinity term or a spread constraint of a pod selects."""
+        namespaces = [None] if "namespaceSelector" in term else term.get("namespaces") or [namespace(pod)]
+        # Comparing matchLabels is cheap, and rules out most pods before the full test.
+        wanted = (at(term, "labelSelector", "matchLabels") or {}).items()
+        pods = (other for namespace_name in namespaces for other in self.pods.all("pods", namespace_name))
         others = [other for other in pods if wanted <= (other["metadata"].get("labels") or {}).items()]
         return [other for other in _placed(others, pod) if _matches(term, pod, other, self.objects)]
 
 
 def _placed(pods: Iterable[Object], besides: Object) -> list[Object]:
+    """Return the pods that occupy a node, except for one."""
     return [pod for pod in pods if node_of(pod) and not has_ended(pod) and uid(pod) != uid(besides)]
 
 
 def _is_ours(pod: Object, history: History) -> bool:
+    """Whether a pod names one of the checked scheduler's profiles, and has no scheduling gate."""
     is_named = pod["spec"].get("schedulerName", "default-scheduler") in history.flags.scheduler_names
     return is_named and not pod["spec"].get("schedulingGates")
 
@@ -105,6 +117,7 @@ def _filter(source: str, *reads: str, is_mutual: bool = False) -> Callable[[Filt
                 return finding
             if CLAIMS not in reads and _has_waited(pod, history):
                 return None
+            # The binding is wrong in the present state. Look for a stale cache in which it was right.
             cache = _bound_cache(pod, history, is_mutual=is_mutual)
             for state in history.recent("nodes", "namespaces", *reads):
                 node = state.get("nodes", node_of(pod), "")
@@ -182,7 +195,7 @@ def taints_are_tolerated(pod: Object, node: Object, _cache: Cache) -> Finding:
 
 
 def requests(pod: Object) -> Amounts:
-    """Return what a pod takes of its node at least. A resize that is infeasible takes nothing."""
+    """Return the least resources that a pod occupies on its node. The requests of an infeasible resize do not count."""
     is_infeasible = "Infeasible" in (at(pod, "status", "resize"), condition(pod, "PodResizePending").get("reason"))
     return ({} if is_infeasible else total_of(pod["spec"], "requests")) | {"pods": ONE}
 
@@ -263,9 +276,12 @@ def share_a_domain(key: str, node: Object, other: Object | None) -> bool:
 
 
 def _rivals(pod: Object, node: Object, cache: Cache) -> Iterator[Object]:
-    """Yield the pods that a pod may repel, or that may repel it. The domain of a host name is taken to be one node."""
+    """Yield the pods that may conflict with a pod by the anti-affinity of either. A host name is taken to identify one node."""
     terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
-    yield from cache.find_neighbours(pod, node) if terms else _placed(cache.pods.repelling_on_node(name(node)), pod)
+    if terms:
+        yield from cache.find_neighbours(pod, node)
+    else:
+        yield from _placed(cache.pods.repelling_on_node(name(node)), pod)
     for term in terms:
         if term["topologyKey"] != HOSTNAME:
             yield from cache.find_peers(pod, term)
@@ -275,7 +291,7 @@ def _rivals(pod: Object, node: Object, cache: Cache) -> Iterator[Object]:
 
 
 def _repelled_labels(pod: Object) -> list[ItemsView[str, str]]:
-    """Return the labels that a pod needs at least to be repelled by another, for each term. This test is cheap."""
+    """Return the matchLabels of each required anti-affinity term of a pod, for a cheap first test."""
     terms = items(pod, "spec", "affinity", "podAntiAffinity", REQUIRED)
     return [(at(term, "labelSelector", "matchLabels") or {}).items() for term in terms]
 
@@ -309,9 +325,9 @@ def affinity_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
     has_peers = any(key in labels(other) for other in certain for key in keys)
     # A pod in flight may be anywhere, unless the same affinity ties it to these peers.
     loose = [other for other in cache.pending if not has_peers or other["spec"].get("affinity") != pod["spec"]["affinity"]]
-    is_free = keep_matching(loose if has_peers else [pod, *loose])
+    may_go_anywhere = keep_matching(loose if has_peers else [pod, *loose])
     for key in keys:
-        if key not in labels(node) or not (is_free or any(share_a_domain(key, node, other) for other in possible)):
+        if key not in labels(node) or not (may_go_anywhere or any(share_a_domain(key, node, other) for other in possible)):
             return Violation(f"a {key} with a pod that its affinity selects", labels(node).get(key, f"{name(node)} without one"))
     return True
 
@@ -329,8 +345,8 @@ def _count(constraint: Object, pod: Object, others: Iterable[Object], domains: d
     if not any((constraint.get("labelSelector") or {}).values()) and not constraint.get("matchLabelKeys"):
         return Counter()
     peers = [other for other in others if namespace(other) == namespace(pod) and _selects_peer(constraint, pod, other)]
-    places = {(uid(peer), domains.get(node_of(peer))) for peer in peers if not is_deleted(peer)}
-    return Counter(domain for _, domain in places)
+    placements = {(uid(peer), domains.get(node_of(peer))) for peer in peers if not is_deleted(peer)}
+    return Counter(domain for _, domain in placements)
 
 
 @_filter(f"{SCHEDULING}topology-spread-constraints/")
@@ -338,7 +354,7 @@ def skew_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
     """A pod is bound to a domain that then has at most maxSkew matching pods more than the emptiest eligible one.
     Otherwise the failure of one domain takes too many."""
     constraints = [
-        each for each in items(pod, "spec", "topologySpreadConstraints") if each["whenUnsatisfiable"] == "DoNotSchedule"
+        spread for spread in items(pod, "spec", "topologySpreadConstraints") if spread["whenUnsatisfiable"] == "DoNotSchedule"
     ]
     if not constraints:
         return None
@@ -351,14 +367,18 @@ def skew_is_kept(pod: Object, node: Object, cache: Cache) -> Finding:
         key = constraint["topologyKey"]
         skew = constraint["maxSkew"]
         domains = {name(other): labels(other)[key] for other in nodes if _is_eligible(constraint, pod, other)}
-        own = _count(constraint, pod, others, domains)[labels(node)[key]] + _selects_peer(constraint, pod, pod)
+        own = _count(constraint, pod, others, domains)[labels(node)[key]]
+        if _selects_peer(constraint, pod, pod):
+            own += 1
         if own <= skew:
             continue
         counts = _count(constraint, pod, [*others, *cache.possible], domains)
         sizes = [counts[domain] for domain in {*domains.values()}]
-        has_too_few = len(sizes) < constraint.get("minDomains", 1)
-        if has_too_few or sum(max(0, own - skew - size) for size in sizes) > _count(constraint, pod, cache.pending, {}).total():
-            least = 0 if has_too_few else min(sizes)
+        has_too_few_domains = len(sizes) < constraint.get("minDomains", 1)
+        # The other domains lack this many pods for the skew to hold. The scheduler may have assumed pending pods there.
+        shortfall = sum(max(0, own - skew - size) for size in sizes)
+        if has_too_few_domains or shortfall > _count(constraint, pod, cache.pending, {}).total():
+            least = 0 if has_too_few_domains else min(sizes)
             return Violation(f"at most {least + skew} matching pods in the {key} {labels(node)[key]}", own)
     return True
 
@@ -383,10 +403,10 @@ def volumes_are_usable(pod: Object, node: Object, cache: Cache) -> Finding:
     """A pod's claims are bound to volumes that its node reaches, and no other pod has one that is for one pod.
     Otherwise the pod never starts."""
     ephemeral = [f"{name(pod)}-{volume['name']}" for volume in items(pod, "spec", "volumes") if "ephemeral" in volume]
-    for its_name in claims(pod):
-        claim = cache.objects.get(CLAIMS, its_name, namespace(pod))
-        if not claim or is_deleted(claim) or (its_name in ephemeral and controller(claim) != uid(pod)):
-            return Violation(f"its claim {its_name}", "one that is deleted or of another pod" if claim else "none")
+    for claim_name in claims(pod):
+        claim = cache.objects.get(CLAIMS, claim_name, namespace(pod))
+        if not claim or is_deleted(claim) or (claim_name in ephemeral and controller(claim) != uid(pod)):
+            return Violation(f"its claim {claim_name}", "one that is deleted or of another pod" if claim else "none")
         if not bound_volume(claim):
             return Violation("a bound claim", at(claim, "status", "phase"), claim)
         volume = cache.objects.get(VOLUMES, bound_volume(claim), "")
@@ -394,7 +414,7 @@ def volumes_are_usable(pod: Object, node: Object, cache: Cache) -> Finding:
             return Violation(f"a node that reaches the volume {bound_volume(claim)}", name(node))
         if "ReadWriteOncePod" in items(claim, "spec", "accessModes"):
             for other in _placed(cache.pods.all("pods", namespace(pod)), pod):
-                if its_name in claims(other) and cache.find_node(other):
+                if claim_name in claims(other) and cache.find_node(other):
                     return Violation("one pod", f"{name(other)} and {name(pod)}", claim)
     return True if claims(pod) else None
 
@@ -408,9 +428,10 @@ def volumes_can_be_attached(pod: Object, node: Object, cache: Cache) -> Finding:
     others = _volumes(cache.find_neighbours(pod, node), cache.objects)
     if (at(node, "status", "nodeInfo", "kubeletVersion") or "v1.32") >= "v1.32":  # Older schedulers do not read attachments.
         attached = [
-            at(found, "spec", "source", "persistentVolumeName") for found in cache.objects.on_node(ATTACHMENTS, name(node))
+            at(attachment, "spec", "source", "persistentVolumeName")
+            for attachment in cache.objects.on_node(ATTACHMENTS, name(node))
         ]
-        others += filter(None, [cache.objects.get(VOLUMES, its_name, "") for its_name in attached if its_name])
+        others += filter(None, [cache.objects.get(VOLUMES, volume_name, "") for volume_name in attached if volume_name])
     for driver in items(cache.objects.get("csinodes", name(node), ""), "spec", "drivers"):
         before = _handles(others, driver)
         limit = at(driver, "allocatable", "count")
@@ -504,7 +525,9 @@ def victims_make_way(write: Write, history: History) -> Finding:
 
 
 def _needs(pod: Object, victim: Object, node: Object, state: Objects, now: Objects) -> bool:
-    """Whether a pod fits on a node without some pods of lower priority, of which it needs the victim to go."""
+    """Whether a pod fits on a node without its pods of lower priority, the victim among them, but does not fit yet without
+    those that are already deleted.
+    """
     lower = [other for other in Cache(state, state).find_neighbours(pod, node) if _may_preempt(pod, other)]
     others = [other for other in lower if uid(other) != uid(victim)]
     deleted = [other for other in others if is_deleted(now.with_uid("pods", uid(other)))]

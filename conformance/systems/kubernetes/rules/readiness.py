@@ -1,4 +1,9 @@
-"""Rules about disruption budgets, and about the endpoints of Services: both follow the readiness of pods."""
+"""Rules about the two things that follow the readiness of pods: PodDisruptionBudgets and the endpoints of Services.
+
+An eviction must leave enough healthy pods for the budget. Once the cluster has converged, the status of each budget, the
+Endpoints and the EndpointSlices must agree with the pods. The rules (see rule.py) recompute these from the stored pods, instead
+of trusting what the controllers report.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +34,7 @@ BUDGETING = "tasks/run-application/configure-pdb/"
 SCALABLE = "replicasets", "deployments", "statefulsets", "replicationcontrollers"
 SLICE_MANAGERS = "endpointslice-controller.k8s.io", "endpointslicemirroring-controller.k8s.io"
 ADDRESSES_MAX = 1000
-"""Endpoints are truncated to so many addresses."""
+"""Endpoints are truncated to this many addresses."""
 
 
 def _covers(budget: Object, pod: Object) -> bool:
@@ -44,12 +49,12 @@ def covered(objects: Objects, budget: Object) -> list[Object]:
 def _find_workload(objects: Objects, value: Object) -> Object | None:
     """Return the controller of a pod, or the Deployment of its ReplicaSet if there is one."""
     (reference,) = [owner for owner in owners(value) if owner.get("controller")]
-    found = objects.owner(value, reference)
-    has_deployment = any(owner.get("controller") and owner["kind"] == "Deployment" for owner in owners(found))
-    if found and has_deployment and reference["kind"] == "ReplicaSet":
+    workload = objects.owner(value, reference)
+    has_deployment = any(owner.get("controller") and owner["kind"] == "Deployment" for owner in owners(workload))
+    if workload and has_deployment and reference["kind"] == "ReplicaSet":
         # Without its Deployment, a ReplicaSet counts by itself (disruption.go, getScaleController).
-        return _find_workload(objects, found) or found
-    return found
+        return _find_workload(objects, workload) or workload
+    return workload
 
 
 def _count_needed(objects: Objects, budget: Object) -> float | None:
@@ -57,20 +62,20 @@ def _count_needed(objects: Objects, budget: Object) -> float | None:
 
     That is not known if a custom workload has its replicas in another field.
     """
-    least = at(budget, "spec", "minAvailable")
-    most = at(budget, "spec", "maxUnavailable")
-    if isinstance(least, int):
-        return least
+    min_available = at(budget, "spec", "minAvailable")
+    max_unavailable = at(budget, "spec", "maxUnavailable")
+    if isinstance(min_available, int):
+        return min_available
     workloads = [_find_workload(objects, pod) for pod in covered(objects, budget) if controller(pod)]
-    sizes = {uid(found): at(found, "spec", "replicas") for found in workloads if found}
+    sizes = {uid(workload): at(workload, "spec", "replicas") for workload in workloads if workload}
     if not all(isinstance(size, int) for size in sizes.values()):
         return None
     expected = sum(sizes.values())
-    if None in workloads or not expected or (least is None and most is None):
+    if None in workloads or not expected or (min_available is None and max_unavailable is None):
         return inf
-    if most is None:
-        return pods_of(least, expected, rounds_up=True)
-    return max(0, int(expected) - pods_of(most, expected, rounds_up=True))
+    if max_unavailable is None:
+        return pods_of(min_available, expected, rounds_up=True)
+    return max(0, int(expected) - pods_of(max_unavailable, expected, rounds_up=True))
 
 
 def _is_eviction(write: Write) -> bool:
@@ -85,8 +90,10 @@ def _check_budget(budget: Object, history: History) -> Finding:
     left = len({uid(pod) for pod in pods if is_healthy(pod)} - {uid(write.value) for write in writes if _is_eviction(write)})
     for state in history.recent("pods", *SCALABLE):
         needed = _count_needed(state, budget)
-        if needed is None or left >= needed:
-            return None if needed is None else True
+        if needed is None:
+            return None
+        if left >= needed:
+            return True
     needed = _count_needed(history.before, budget)
     return Violation("no eviction" if needed == inf else f"at least {needed} healthy pods", f"{left} healthy pods", budget)
 
@@ -103,7 +110,8 @@ def budgets_are_kept(write: Write, history: History) -> Finding:
         finding = _check_budget(budgets[0], history) if budgets else None
         if not isinstance(finding, Violation):
             return finding
-        violation = finding if violation is None else violation
+        if violation is None:
+            violation = finding
     return violation
 
 
@@ -132,10 +140,16 @@ def _list_ready_pods(objects: Objects, service: Object, family: str) -> list[str
 def _list_ready_endpoints(objects: Objects, service: Object, family: str) -> list[str]:
     """Return the ready addresses in the EndpointSlices that the control plane manages for a Service."""
     addresses = []
-    for found in objects.all("endpointslices", namespace(service)):
-        is_managed = labels(found).get("endpointslice.kubernetes.io/managed-by") in SLICE_MANAGERS
-        if is_managed and labels(found).get("kubernetes.io/service-name") == name(service) and found["addressType"] == family:
-            ready = [endpoint for endpoint in items(found, "endpoints") if at(endpoint, "conditions", "ready") is not False]
+    for endpoint_slice in objects.all("endpointslices", namespace(service)):
+        is_managed = labels(endpoint_slice).get("endpointslice.kubernetes.io/managed-by") in SLICE_MANAGERS
+        if (
+            is_managed
+            and labels(endpoint_slice).get("kubernetes.io/service-name") == name(service)
+            and endpoint_slice["addressType"] == family
+        ):
+            ready = [
+                endpoint for endpoint in items(endpoint_slice, "endpoints") if at(endpoint, "conditions", "ready") is not False
+            ]
             addresses += [endpoint["addresses"][0] for endpoint in ready]
     return sorted(addresses)
 

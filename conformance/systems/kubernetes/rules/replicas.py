@@ -1,4 +1,11 @@
-"""Rules about ReplicaSets, ReplicationControllers and Deployments (pkg/controller/replicaset and deployment)."""
+"""Rules about ReplicaSets, ReplicationControllers and Deployments (pkg/controller/replicaset and deployment).
+
+A ReplicaSet must neither create nor delete too many pods, and a rollout must stay within maxSurge and maxUnavailable. Each
+decorated function is one rule (see rule.py).
+
+A controller may act on a stale informer cache. So a rule accepts a write if any state that the cache could hold justifies it.
+The controller must still account for its own acknowledged creations and deletions, as upstream's "expectations" do.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +63,7 @@ def reported(workload: Object | None, count: str = "availableReplicas") -> int:
 
 
 def own_deletions(write: Write, history: History) -> dict[str, Object | None]:
-    """Return by UID what the actor of a write has recently and knowingly deleted before it, of the same kind and owner."""
+    """Return, by UID, the objects of the same kind and owner whose recent deletion was acknowledged to the write's actor."""
     writes = [other for other in history.recent_writes(write.kind, controller(write.value)) if other is not write]
     return {uid(own.value): own.new for own in writes if own.actor == write.actor and own.deletes and own.is_acknowledged}
 
@@ -69,8 +76,10 @@ def staying_pods(write: Write, history: History) -> list[Object]:
 
 
 def knows_additions(write: Write, history: History) -> bool:
-    """Whether a controller's expectations cover all recent pods of an owner. They are only counters, which a pod from another
-    source or a creation without a response puts off."""
+    """Whether a controller's expectations cover all recent pods of an owner.
+
+    Expectations are only counters. A pod from another source, or a creation without a response, makes them wrong.
+    """
     owner = controller(write.value)
     additions = [other for other in history.recent_writes("pods", owner) if controller(other.old) != owner]
     return all(other.creates and other.actor == write.actor and other.is_acknowledged for other in additions)
@@ -156,7 +165,7 @@ def available_pods_are_counted(write: Write, history: History) -> Finding:
 def _has_predecessor(write: Write, history: History) -> bool:
     """Whether a cache may still have another object of the same name."""
     namesakes = (state.get(write.kind, name(write.value), namespace(write.value)) for state in history.recent(write.kind))
-    return any(found and uid(found) != uid(write.value) for found in namesakes)
+    return any(namesake and uid(namesake) != uid(write.value) for namesake in namesakes)
 
 
 @converged("pods", *SETS.values(), source=SET_PAGE + "#how-a-replicaset-works")
@@ -164,15 +173,17 @@ def replicas_are_reached(history: History) -> Finding:
     """A ReplicaSet has as many active pods as replicas, unless it reports a failure, and its status counts those that are
     ready. Otherwise a lost pod is never replaced."""
 
-    def check(found: Object) -> Finding:
-        pods = [*filter(is_active, history.objects.controlled("pods", uid(found)))]
-        if len(pods) != size(found) and not has(found, "ReplicaFailure"):
-            return Violation(f"{size(found)} active pods", len(pods), found)
+    def check(replica_set: Object) -> Finding:
+        pods = [*filter(is_active, history.objects.controlled("pods", uid(replica_set)))]
+        if len(pods) != size(replica_set) and not has(replica_set, "ReplicaFailure"):
+            return Violation(f"{size(replica_set)} active pods", len(pods), replica_set)
         ready = sum(map(is_healthy, pods))
-        count = reported(found, "readyReplicas")
-        return expect(count == ready, f"{ready} readyReplicas", count, found)
+        count = reported(replica_set, "readyReplicas")
+        return expect(count == ready, f"{ready} readyReplicas", count, replica_set)
 
-    return each_of(check(found) for kind in SETS.values() for found in history.objects.all(kind) if not is_deleted(found))
+    return each_of(
+        check(replica_set) for kind in SETS.values() for replica_set in history.objects.all(kind) if not is_deleted(replica_set)
+    )
 
 
 # ---- Deployments
@@ -186,7 +197,9 @@ def limits(deployment: Object) -> tuple[int, int]:
         return 0, replicas
     surge = pods_of(rolling.get("maxSurge", "25%"), replicas, rounds_up=True)
     unavailable = pods_of(rolling.get("maxUnavailable", "25%"), replicas, rounds_up=False)
-    return replicas - (unavailable if unavailable or surge else 1), replicas + surge
+    if not unavailable and not surge:
+        unavailable = 1  # Otherwise the rollout could never start.
+    return replicas - unavailable, replicas + surge
 
 
 def _recreates(deployment: Object) -> bool:
@@ -194,19 +207,23 @@ def _recreates(deployment: Object) -> bool:
 
 
 def _noted(replica_set: Object | None, what: str) -> int:
-    """Return a number that the controller has noted on a ReplicaSet, or -1."""
+    """Return the number in a ReplicaSet's annotation `deployment.kubernetes.io/<what>`, or -1."""
     text = at(replica_set, "metadata", "annotations", f"deployment.kubernetes.io/{what}") or ""
     return int(text) if text.isdecimal() else -1
 
 
 def _latest(deployment: Object, replica_sets: list[Object]) -> Object | None:
     """Return the ReplicaSet of a Deployment's template. Of several it is the oldest."""
-    equal = [found for found in replica_sets if template_of(found) == template_of(deployment)]
-    return min(equal, key=lambda found: (at(found, "metadata", "creationTimestamp") or "", name(found)), default=None)
+    matching = [replica_set for replica_set in replica_sets if template_of(replica_set) == template_of(deployment)]
+    return min(
+        matching,
+        key=lambda replica_set: (at(replica_set, "metadata", "creationTimestamp") or "", name(replica_set)),
+        default=None,
+    )
 
 
 def _pods(objects: Objects, replica_sets: list[Object]) -> list[Object]:
-    return [pod for found in replica_sets for pod in objects.controlled("pods", uid(found)) if not has_ended(pod)]
+    return [pod for replica_set in replica_sets for pod in objects.controlled("pods", uid(replica_set)) if not has_ended(pod)]
 
 
 def _deployments(write: Write, history: History) -> list[Object]:
@@ -234,7 +251,9 @@ def surge_is_kept(write: Write, history: History) -> Finding:
     if total <= size(write.old) or not (versions := _deployments(write, history)):
         return None
     # Proportional scaling resizes one ReplicaSet after the other, and may enlarge one before it shrinks the next.
-    if not size(write.old) or all(_noted(write.old, it) == _noted(write.new, it) for it in ("desired-replicas", "max-replicas")):
+    if not size(write.old) or all(
+        _noted(write.old, key) == _noted(write.new, key) for key in ("desired-replicas", "max-replicas")
+    ):
         total += min(sum(size(other) for other in cache if uid(other) != uid(write.value)) for cache in _caches(write, history))
     most = max(limits(version)[1] for version in versions)
     return expect(total <= most, f"at most {most} replicas in all", total, versions[0])
@@ -246,22 +265,29 @@ def old_pods_go_when_spare(write: Write, history: History) -> Finding:
     replicas - maxUnavailable others stay. Otherwise a rollout interrupts the service."""
     if size(write.new) >= size(write.old):
         return None
-    sizes = {uid(found): size(found) for found in history.objects.controlled("replicasets", controller(write.value))}
+    sizes = {
+        uid(replica_set): size(replica_set) for replica_set in history.objects.controlled("replicasets", controller(write.value))
+    }
 
     def check(deployment: Object, cache: list[Object]) -> Finding:
         replicas = size(deployment)
         latest = _latest(deployment, cache)
         active = [*filter(size, cache)]
-        is_scaled = deployment["spec"].get("paused") or {_noted(found, "desired-replicas") for found in active} - {replicas, -1}
+        is_scaled = deployment["spec"].get("paused") or {_noted(replica_set, "desired-replicas") for replica_set in active} - {
+            replicas,
+            -1,
+        }
         if is_scaled and len(active) > 1:
             return True
         if is_scaled or (latest and uid(latest) == uid(write.value)):
             return expect(size(write.new) >= replicas, f"{replicas} replicas", size(write.new), deployment)
-        old = [found for found in active if found is not latest]
-        staying = reported(latest) + sum(min(reported(found), sizes.get(uid(found), size(found))) for found in old)
-        if any(reported(found) < size(found) for found in old):
+        old = [replica_set for replica_set in active if replica_set is not latest]
+        staying = reported(latest) + sum(
+            min(reported(replica_set), sizes.get(uid(replica_set), size(replica_set))) for replica_set in old
+        )
+        if any(reported(replica_set) < size(replica_set) for replica_set in old):
             # Busy with unavailable pods, Kubernetes misses that others are about to be deleted (cleanupUnhealthyReplicas).
-            staying += sum(max(0, reported(found) - size(found)) for found in old)
+            staying += sum(max(0, reported(replica_set) - size(replica_set)) for replica_set in old)
         least = limits(deployment)[0]
         is_spare = staying >= least or reported(write.old) <= size(write.new)
         return expect(is_spare, f"at least {least} available replicas to stay", staying, deployment)
@@ -292,7 +318,7 @@ def recreated_after_the_end(write: Write, history: History) -> Finding:
     # A paused Deployment is only scaled, which waits for no pod.
     if not all(_recreates(version) and not version["spec"].get("paused") for version in versions):
         return None
-    others = [found for found in history.objects.controlled("replicasets", uid(versions[0])) if uid(found) != uid(write.value)]
+    others = [other for other in history.objects.controlled("replicasets", uid(versions[0])) if uid(other) != uid(write.value)]
     known = {uid(pod) for pod in _pods(history.oldest, others)}
     running = [name(pod) for pod in _pods(history.objects, others) if is_deleted(pod) or uid(pod) in known]
     return expect(not running, "no pod of another template", ", ".join(running), versions[0]) if others else None
@@ -311,8 +337,8 @@ def history_is_cleaned_up_safely(write: Write, history: History) -> Finding:
     deleted = {uid(write.value), *own_deletions(write, history)}
 
     def check(deployment: Object, cache: list[Object]) -> Finding:
-        kept = [found for found in cache if uid(found) not in deleted and not is_deleted(found)]
-        old = len(kept) - bool(_latest(deployment, kept))
+        kept = [replica_set for replica_set in cache if uid(replica_set) not in deleted and not is_deleted(replica_set)]
+        old = len(kept) - 1 if _latest(deployment, kept) else len(kept)
         least = deployment["spec"].get("revisionHistoryLimit", 10)
         return expect(old >= least, f"{least} old ReplicaSets to stay", old, deployment)
 
@@ -348,21 +374,25 @@ def rollouts_complete(history: History) -> Finding:
     """A Deployment has as many pods as replicas, all with its template, and its status says so, unless it is paused or waits
     for a pod. Otherwise a rollout is stuck without a cause."""
 
-    def check(found: Object) -> Finding:
-        replica_sets = history.objects.controlled("replicasets", uid(found))
-        latest = _latest(found, replica_sets)
+    def check(deployment: Object) -> Finding:
+        replica_sets = history.objects.controlled("replicasets", uid(deployment))
+        latest = _latest(deployment, replica_sets)
         pods = _pods(history.objects, replica_sets)
         new = [pod for pod in pods if latest and controller(pod) == uid(latest) and is_active(pod)]
-        is_waiting = _recreates(found) and any(map(is_deleted, pods))
-        is_waiting = is_waiting or not all(is_available(pod, found, history.now - history.skew_s) for pod in new)
-        if is_waiting or found["spec"].get("paused") or any(has(each, "ReplicaFailure") for each in replica_sets):
+        is_waiting = _recreates(deployment) and any(map(is_deleted, pods))
+        is_waiting = is_waiting or not all(is_available(pod, deployment, history.now - history.skew_s) for pod in new)
+        if (
+            is_waiting
+            or deployment["spec"].get("paused")
+            or any(has(replica_set, "ReplicaFailure") for replica_set in replica_sets)
+        ):
             return None
         active = sum(map(is_active, pods))
-        if not len(new) == active == size(found):
-            return Violation(f"{size(found)} pods, all of its template", f"{len(new)} of {active}", found)
-        return check_status(found)
+        if not len(new) == active == size(deployment):
+            return Violation(f"{size(deployment)} pods, all of its template", f"{len(new)} of {active}", deployment)
+        return check_status(deployment)
 
-    return each_of(check(found) for found in history.objects.all("deployments") if not is_deleted(found))
+    return each_of(check(deployment) for deployment in history.objects.all("deployments") if not is_deleted(deployment))
 
 
 def check_status(workload: Object) -> Finding:

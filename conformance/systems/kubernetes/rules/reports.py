@@ -1,4 +1,9 @@
-"""Rules about what a kubelet reports: it is what happens on its machine, and nothing ends there without a reason."""
+"""Rules that a kubelet's status reports are accurate: container states, probe results, node conditions and heartbeats.
+
+Controllers know a machine only through these reports. The rules (see rule.py) compare each report field by field with the
+simulated machine, and check that no container stops without a cause. They complement the lifecycle rules of containers.py, and
+like those run only in scripts (scripted/scripts/kubelets.py).
+"""
 
 from __future__ import annotations
 
@@ -29,8 +34,8 @@ if TYPE_CHECKING:
 
 
 def _statuses(pod: Object | None) -> dict[str, Object]:
-    found = items(pod, "status", "initContainerStatuses") + items(pod, "status", "containerStatuses")
-    return {status["name"]: status for status in found}
+    statuses = items(pod, "status", "initContainerStatuses") + items(pod, "status", "containerStatuses")
+    return {status["name"]: status for status in statuses}
 
 
 def _specs(pod: Object) -> dict[str, Object]:
@@ -52,7 +57,7 @@ def _is_true(status: Object, container: Container, now: float) -> bool:
 
 
 def _is_reported_truly(pod: Object, history: History) -> bool:
-    containers = {each.name: each for each in history.machines[node_of(pod)].pods[uid(pod)].containers}
+    containers = {container.name: container for container in history.machines[node_of(pod)].pods[uid(pod)].containers}
     statuses = _statuses(pod)
     main = [spec["name"] for spec in pod["spec"]["containers"]]
     if statuses.keys() != containers.keys() or not all(_is_true(statuses[key], containers[key], history.now) for key in statuses):
@@ -63,7 +68,7 @@ def _is_reported_truly(pod: Object, history: History) -> bool:
     if any(status["ready"] and key not in inits and "running" not in status["state"] for key, status in statuses.items()):
         return False
     have_started = all(containers[key].run for key in main)
-    runs = any("running" in each["state"] for each in statuses.values())
+    runs = any("running" in status["state"] for status in statuses.values())
     is_over = not runs and all("terminated" in statuses[key]["state"] for key in main)
     return has_ended(pod) or (not is_over and pod["status"]["phase"] == ("Running" if have_started else "Pending"))
 
@@ -114,10 +119,10 @@ def containers_end_for_a_reason(write: Write, history: History) -> Finding:
         status = statuses[key]
         end = _end(status) or at(status, "lastState", "terminated")
         if end and old and "running" in old["state"] and end["startedAt"] == old["state"]["running"]["startedAt"]:
-            how = history.machines[node_of(pod)].behaviours(pod, spec)
+            behaviour = history.machines[node_of(pod)].behaviours(pod, spec)
             lasted_s = history.now - seconds(end["startedAt"])
-            is_done = lasted_s >= how.ends_s and end["exitCode"] == how.exit_code
-            is_killed = old["image"] != spec["image"] or (not how.is_alive and lasted_s > _patience_s(spec))
+            is_done = lasted_s >= behaviour.ends_s and end["exitCode"] == behaviour.exit_code
+            is_killed = old["image"] != spec["image"] or (not behaviour.is_alive and lasted_s > _patience_s(spec))
             if not (is_done or is_killed or (is_sidecar(spec) and has_ended(pod))):
                 return Violation(f"that {key} still runs", f"the exit code {end['exitCode']} after {lasted_s:g} s")
             finding = True
@@ -132,26 +137,32 @@ def probes_come_first(write: Write, history: History) -> Finding:
     finding: Finding = None
     for key, status in _statuses(write.value).items():
         if since := at(status, "state", "running", "startedAt"):
-            how = history.machines[node_of(write.value)].behaviours(write.value, specs[key] | {"image": status["image"]})
+            behaviour = history.machines[node_of(write.value)].behaviours(write.value, specs[key] | {"image": status["image"]})
             startup, readiness = (specs[key].get(probe) for probe in ("startupProbe", "readinessProbe"))
-            start_s = (startup.get("initialDelaySeconds", 0) if how.is_alive else inf) if startup else 0
+            start_s = 0.0
+            if startup:
+                start_s = startup.get("initialDelaySeconds", 0) if behaviour.is_alive else inf
             repeats_s = (readiness["successThreshold"] - 1) * readiness["periodSeconds"] if readiness else 0
-            ready_s = max(start_s, how.ready_s, (at(readiness, "initialDelaySeconds") or 0) + repeats_s) if how.is_ready else inf
+            ready_s = (
+                max(start_s, behaviour.ready_s, (at(readiness, "initialDelaySeconds") or 0) + repeats_s)
+                if behaviour.is_ready
+                else inf
+            )
             age_s = history.now - seconds(since)
             for field, least_s in ("started", start_s), ("ready", ready_s):
-                if status[field] and not (
-                    finding := expect(age_s >= least_s, f"{key} {field} after {least_s:g} s", f"{age_s:g} s")
-                ):
-                    return finding
+                if status[field]:
+                    finding = expect(age_s >= least_s, f"{key} {field} after {least_s:g} s", f"{age_s:g} s")
+                    if not finding:
+                        return finding
     return finding
 
 
 def _check_node(node: Object, history: History) -> Finding:
     machine = history.machines[name(node)]
-    wanted = {f"{each}Pressure": f"{each}Pressure" in machine.pressures for each in ("Memory", "Disk", "PID")}
-    for key, is_so in (wanted | {"Ready": machine.is_ready}).items():
-        if (status := condition(node, key).get("status")) != str(is_so):
-            return Violation(f"{key}={is_so}", status, node)
+    wanted = {f"{resource}Pressure": f"{resource}Pressure" in machine.pressures for resource in ("Memory", "Disk", "PID")}
+    for key, expected in (wanted | {"Ready": machine.is_ready}).items():
+        if (status := condition(node, key).get("status")) != str(expected):
+            return Violation(f"{key}={expected}", status, node)
     return expect(node["status"]["allocatable"] == machine.capacity, str(machine.capacity), node["status"]["allocatable"], node)
 
 
