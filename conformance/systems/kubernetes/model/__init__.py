@@ -6,6 +6,7 @@ as state machines, so that the explorer can try every interleaving of their requ
 - `model` is the entry point. It builds the system for one of the example clusters in `clusters/`, whose type is in `cluster`.
 - `api`, `manager`, `scheduling`, `users` and `outside` are the components. `programs`, `informers` and `leadership` are their
   building blocks.
-- `objects`, `normalization` and `lazy_delivery` keep the state space small, and `narration` describes counterexamples.
+- `normalization` and `lazy_delivery` keep the state space small, and `narration` describes counterexamples.
+- `objects` builds the requests that create nodes, pods and workloads.
 - `failover/` is a separate, faster model of workloads during a leader failover. `operator/` explores users' operators.
 """

@@ -1,8 +1,12 @@
-"""The API servers of a cluster with their store, as one component: a request is served in one step.
+"""The API servers and their store as one component of the model checker. Each request is served in one atomic step.
 
-The state is what was written since the beginning, one entry for each version of the store. An API server that lags has seen only
-the first of them. The servers and the store are made anew for each step. If the state is normalized, it has only the latest
-objects, which all have the same version: then no state grows, and clients call a version old as soon as a newer one exists.
+The explorer needs immutable, hashable states, but the API server of `impl/` is a mutable object. So the state (`Stored`) is
+only the log of writes since the setup, with one entry per store revision. For each request, `_Running` rebuilds a store and an
+API server from that log, serves the request, and collects the new writes. An API server with a stale watch cache gets only a
+prefix of the log.
+
+A log grows without bound. A normalized state therefore keeps only the latest objects, all with the same resourceVersion, and
+clients mark their copy as stale as soon as a later one exists (see `normalization`).
 """
 
 from __future__ import annotations
@@ -38,23 +42,23 @@ from kubeproof.impl.store.requests import Response as StoreResponse
 START = 1_767_225_600.0
 """The time at the beginning: 2026-01-01T00:00:00Z."""
 FIRST_VERSION = 2
-"""The version of the objects that there are at the beginning; of all, if the state is normalized."""
+"""The resourceVersion of the initial objects. In a normalized state, it is that of all objects."""
 WATCHED = "watch=1"
 MAINTENANCE = "MAINTENANCE"
-"""The method of what operators do with an API server: `restart`, `repair` of addresses, or `register` with its own."""
+"""The pseudo HTTP method for maintenance of an API server: `restart`, `repair` of Service addresses, or `register ADDRESS`."""
 RESTORES = "restores"
 """The budget of restores from a backup that lacks the last write."""
 REPEATED = "repeated"
-"""The budget of writes that an API server is shown again."""
+"""The budget of writes that are delivered to a watch cache a second time."""
 
 Changes = tuple[tuple[str, str | None], ...]
-"""The keys that one write has changed, with the stored objects; None if they are gone."""
+"""The keys that one write has changed, each with the stored object, or with None if it was deleted."""
 
 
 class Sent(NamedTuple):
-    """A request, to the API server of a number. `now` is the time.
+    """A hashable HTTP request, sent at the time `now` to the API server with the index `server`.
 
-    Others may come `meanwhile`: after as many writes of this one as `after` says.
+    To model a race inside the API server, the requests in `meanwhile` are served once this one has made `after` writes.
     """
 
     method: str
@@ -69,13 +73,13 @@ class Sent(NamedTuple):
 
     @classmethod
     def of(cls, request: Request, server: int = 0, now: float = START) -> Sent:
-        """A request as a value."""
-        kind = request.headers.get("content-type", "")
+        """Convert a request to a hashable value."""
+        content_type = request.headers.get("content-type", "")
         agent = request.headers.get("user-agent", "")
-        return cls(request.method, request.url, request.body.decode(), kind, agent, server, now)
+        return cls(request.method, request.url, request.body.decode(), content_type, agent, server, now)
 
     def request(self) -> Request:
-        """The request for the API server."""
+        """Convert the value back to a request."""
         headers = {"content-type": self.content_type, "user-agent": self.agent}
         return Request.to(self.method, self.url, headers, self.body.encode())
 
@@ -84,12 +88,12 @@ RESTART = Sent(MAINTENANCE, "restart")
 
 
 def uid(number: int) -> str:
-    """The uid of the object that the request of this number in the setup has made."""
+    """Return the UID of the object that the setup request with this number creates."""
     return f"00000000-0000-4000-8000-{number:012x}"
 
 
 class Got(NamedTuple):
-    """A response: the code, and the text of the object."""
+    """A hashable response: the status code and the JSON text of the body."""
 
     code: int
     text: str
@@ -100,7 +104,7 @@ class Got(NamedTuple):
 
 
 Answers = tuple[Got, ...]
-"""The responses to the requests before."""
+"""The responses to the earlier requests of a sequence."""
 
 
 class Seen(NamedTuple):
@@ -113,7 +117,7 @@ class Seen(NamedTuple):
 
 
 class Opened(NamedTuple):
-    """The response to a watch: the objects at the beginning, the version, and the events that come later."""
+    """The response to a watch request: the initial events, their version, and the events that a lagging server sends later."""
 
     first: tuple[Seen, ...]
     version: int
@@ -121,9 +125,10 @@ class Opened(NamedTuple):
 
 
 class Stored(NamedTuple):
-    """What was written since the beginning, and for each API server that lags, the numbers of the writes that it was shown.
+    """The state of the API servers. `log` has the writes since the setup.
 
-    `restarted` is the number of writes before the last start of server 0, which are not in its memory.
+    `seen` has, for each lagging API server, the indexes of the writes that its watch cache has received. `restarted` is the
+    number of writes before the last start of server 0, which its watch history therefore lacks.
     """
 
     log: tuple[Changes, ...] = ()
@@ -132,7 +137,7 @@ class Stored(NamedTuple):
 
 
 class Numbers(Random):
-    """Gives new objects the lowest number that is free, instead of random names and uids."""
+    """A stand-in for `Random` that derives generated names and UIDs from one number, so that equal states stay equal."""
 
     def __init__(self, number: int) -> None:
         super().__init__(0)
@@ -151,11 +156,13 @@ class Numbers(Random):
 
 @dataclass(frozen=True)
 class Api(Program):
-    """`setup` makes the objects that there are at the beginning. `watches` has the paths that each program watches. `lagging`
-    API servers see each write in a step of its own; server 0 sees all at once. All remember `history` changes of each kind.
-    If it `has_backup`, the store may be restored; `cancels_watches` decides whether clients notice.
+    """The component that serves all API requests and notifies watchers.
 
-    `operations` are what users may do with the objects of a state.
+    - `setup` creates the initial objects, and `watches` has the paths that each component watches.
+    - `lagging` is the number of additional API servers that receive each write in a separate step. Server 0 never lags.
+    - `history` is the number of changes that each watch cache keeps per kind.
+    - With `has_backup`, the store may be restored, and `cancels_watches` decides whether clients notice that.
+    - `operations` returns the requests that users may send in a state.
     """
 
     setup: Sequence[Sent | Callable[[Answers], Sent]]
@@ -174,18 +181,18 @@ class Api(Program):
 
     def events(self, state: Stored) -> Iterator[Event]:
         for number, seen in enumerate(state.seen):
-            following = max(seen, default=-1) + 1
-            if following < len(state.log):
-                yield Event("cache sees a write", (number, following))
+            next_write = max(seen, default=-1) + 1
+            if next_write < len(state.log):
+                yield Event("cache sees a write", (number, next_write))
             if self.has_repeated:
-                yield from (Event("cache sees a write again", (number, old), REPEATED) for old in range(following))
+                yield from (Event("cache sees a write again", (number, old), REPEATED) for old in range(next_write))
         if self.has_backup and state.log:
             yield Event("restore", costs=RESTORES)
         for event, sent in self.operations(View(self, state)):
             yield event._replace(argument=sent)
 
     def do(self, state: Stored, event: Event) -> Work:
-        yield from ()
+        yield from ()  # A step must be a generator, even if it calls no other component.
         if isinstance(event.argument, Sent):
             return self.serve(state, event.argument)
         if event.name == "restore":
@@ -193,10 +200,11 @@ class Api(Program):
             return Done(state._replace(log=state.log[:-1]), notifications=tuple(ends) if self.cancels_watches else ())
         argument: Any = event.argument
         number, write = argument
-        return Done(state._replace(seen=tuple([(*each, write) if at == number else each for at, each in enumerate(state.seen)])))
+        seen = [(*received, write) if server == number else received for server, received in enumerate(state.seen)]
+        return Done(state._replace(seen=tuple(seen)))
 
     def serve(self, state: Stored, sent: Sent) -> Done:
-        """Answer a request, and inform those who watch what it has changed."""
+        """Serve a request, and notify the components that watch what it has changed."""
         if sent == RESTART:
             return Done(state._replace(restarted=len(state.log)), Got(200, "{}"))
         running = _Running(self, state, sent)
@@ -218,19 +226,19 @@ class Api(Program):
         return _first(self.setup)
 
     def _merged(self, log: Iterable[Changes]) -> tuple[Changes, ...]:
-        """All changes as one, without those that were undone."""
+        """Merge all writes into one, and omit the changes that were undone."""
         last = dict([change for changes in log for change in changes])
         return (tuple(sorted([(key, data) for key, data in last.items() if self.first.get(key) != data])),)
 
     def _shown(self, value: Any) -> Any:
-        """An object as clients see it. If the state is normalized, all have the same version."""
+        """Return an object as clients get it: without managedFields, and with the common version if the state is normalized."""
         metadata = value.get("metadata") if isinstance(value, dict) else None
         if not metadata:
             return value
-        kept = {name: each for name, each in metadata.items() if name != "managedFields"}
+        kept = {name: content for name, content in metadata.items() if name != "managedFields"}
         if self.is_normalized and "resourceVersion" in kept:
             kept["resourceVersion"] = str(FIRST_VERSION)
-        items = {"items": [self._shown(each) for each in value["items"]]} if "items" in value else {}
+        items = {"items": [self._shown(item) for item in value["items"]]} if "items" in value else {}
         return value | {"metadata": kept} | items
 
     def _seen(self, path: str, events: Iterable[Any]) -> Iterator[Seen]:
@@ -251,37 +259,39 @@ class Api(Program):
 
     def _notifications(self, running: _Running) -> tuple[tuple[str, Seen], ...]:
         seen = {path: tuple(self._seen(path, watch.take(""))) for path, watch in running.watches.items()}
-        return tuple([(name, each) for name, paths in self.watches.items() for path in paths for each in seen[path]])
+        return tuple([(name, event) for name, paths in self.watches.items() for path in paths for event in seen[path]])
 
 
 class _Running:
-    """The store and the API server that serves a request. `made` are the writes that it makes."""
+    """A store and an API server that are rebuilt from a state to serve one request. `made` collects the new writes."""
 
     def __init__(self, api: Api, state: Stored, sent: Sent) -> None:
         self._api = api
         self._now = sent.now
         self.made: list[Changes] = []
-        first = dict(api.first)
+        objects = dict(api.first)
         log = list(state.log)
         if api.is_normalized and log:
-            first |= dict(log.pop())  # type: ignore[arg-type]
-        number = next(each for each in range(1, 1000) if not any(uid(each) in (data or "") for data in _all(first, log)))
+            objects |= dict(log.pop())  # type: ignore[arg-type]
+        # A new object gets the lowest number that no UID uses yet.
+        number = next(free for free in range(1, 1000) if not any(uid(free) in (data or "") for data in _all(objects, log)))
         self.context = Context(timestamp(self._now), Numbers(number), bugs=api.bugs)
-        self._store = _store(first)
+        self._store = _store(objects)
         self._lags = bool(sent.server)
         self._sent = sent
         self._meanwhile = list[Sent]()
-        begins = 0 if sent.server else state.restarted
+        # Replay the log, and start the API server at the point of its last restart.
+        started_at = 0 if sent.server else state.restarted
         writes: list[tuple[tuple[StoreEvent, ...], int]] = []
         for number in range(len(log) + 1):
-            if number == begins:
+            if number == started_at:
                 self._server = self._started()
             if number < len(log):
                 writes.append((_write(self._store, log[number]), self._store.store.revision))
-        seen = state.seen[sent.server - 1] if sent.server else range(begins, len(log))
+        seen = state.seen[sent.server - 1] if sent.server else range(started_at, len(log))
         for number in seen:
             self._server.caches.observe(*writes[number])
-        self._late = writes[max(seen, default=begins - 1) + 1 :]
+        self._late = writes[max(seen, default=started_at - 1) + 1 :]
         self.watches: dict[str, Watch] = {}
         if sent.method != "GET":
             paths = dict.fromkeys(path for paths in api.watches.values() for path in paths)
@@ -292,7 +302,7 @@ class _Running:
                 self.watches[path] = self._run(watcher.handle(request, Context("", self.context.random))).body
 
     def _watcher(self) -> ApiServer:
-        """The API server by which others see the writes. What is late for them is late at their informers."""
+        """Return the API server that serves other components' watches. It never lags: their informers model the delay."""
         if not self._lags:
             return self._server
         self._other = self._started()
@@ -302,7 +312,7 @@ class _Running:
         return ApiServer(self._run(storage.WatchCaches.start(self._api.history, self._api.bugs)), bugs=self._api.bugs)
 
     def handle(self, sent: Sent) -> Response:
-        """Answer a request."""
+        """Serve a request."""
         self._meanwhile = list(sent.meanwhile)
         if sent.method == MAINTENANCE:
             verb, _, address = sent.url.partition(" ")
@@ -311,7 +321,7 @@ class _Running:
         return self._run(self._server.handle(sent.request(), self.context))  # type: ignore[no-any-return]
 
     def catch_up(self) -> None:
-        """Let the API server see all writes."""
+        """Deliver the outstanding writes to the watch cache."""
         for events, version in self._late:
             self._server.caches.observe(events, version)
 
@@ -336,18 +346,18 @@ class _Running:
 
 
 class View:
-    """The objects of a state, as the newest writes have left them."""
+    """Read access to the stored objects of a state, for properties and users."""
 
     def __init__(self, api: Api, state: Stored) -> None:
         self._first = api.first
         self._log = state.log
 
     def all(self, kind: str) -> list[Object]:
-        """The objects of a kind, named as for kubectl: pods, or shops.example.com."""
+        """Return the objects of a kind, which is named as for kubectl: pods, or shops.example.com."""
         return self.at(FIRST_VERSION + len(self._log), kind)
 
     def at(self, version: int, kind: str) -> list[Object]:
-        """The objects that there were at a version."""
+        """Return the objects of a kind as they were at a version."""
         objects: dict[str, str | None] = dict(self._first)
         for changes in self._log[: version - FIRST_VERSION]:
             objects.update(changes)
@@ -366,7 +376,7 @@ def _store(objects: Mapping[str, str]) -> Server:
 
 
 def _write(store: Server, changes: Changes) -> tuple[StoreEvent, ...]:
-    """Make changes at one version."""
+    """Apply changes in one transaction, so that they share a revision."""
     requests = [
         DeleteRangeRequest(key.encode()) if data is None else PutRequest(key.encode(), data.encode()) for key, data in changes
     ]
@@ -383,7 +393,7 @@ def _change(event: StoreEvent) -> tuple[str, str | None]:
 
 
 def _first(setup: Sequence[Sent | Callable[[Answers], Sent]]) -> Mapping[str, str]:
-    """The stored objects after requests that must succeed."""
+    """Send the setup requests, which must succeed, to a new API server. Return the stored objects."""
     store = Server.alone()
     server = ApiServer(storage.WatchCaches(store.store.revision))
     stored: dict[str, str | None] = {}

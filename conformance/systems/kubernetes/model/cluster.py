@@ -1,4 +1,8 @@
-"""What a scenario is about: a small cluster, what may happen to it, and what it promises."""
+"""The types that define an example cluster for `kubeproof explore`.
+
+A `Cluster` lists the components, the initial objects, the allowed faults and one property to check (`Promise`). Each example in
+`clusters/` is a function that builds one for the selected `Bugs`, and `model.py` turns it into a system for the explorer.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +18,14 @@ from kubeproof.impl.controllers.fixes import KNOWN_FIXES, Fixes
 Switches = TypeVar("Switches")
 
 Requests = tuple[Sent | Callable[[Answers], Sent], ...]
-"""Requests in their order. One that depends on the answers before is a function of them."""
+"""A sequence of requests. A request that depends on earlier responses is given as a function of them."""
 
 
 class Promise(NamedTuple):
-    """`holds` is given the stored objects, and the state of each program by its name.
+    """The property of a cluster. `holds` gets the stored objects, and the state of each component by name.
 
-    It holds always; or, if it is a `goal`, it can be reached from every state in which `begins` holds, without further faults.
+    By default it is an invariant. With `is_goal`, it must instead be reachable, without further faults, from every state that
+    satisfies `begins`.
     """
 
     id: str
@@ -31,9 +36,9 @@ class Promise(NamedTuple):
 
 
 class Cluster(NamedTuple):
-    """Programs beside the API servers, the first objects, and how often each fault may happen (`budgets`).
+    """The components other than the API servers, the initial objects, and how often each fault may happen (`budgets`).
 
-    For the last four see api.py.
+    The last four fields are options of `api.Api`.
     """
 
     promise: Promise
@@ -47,7 +52,7 @@ class Cluster(NamedTuple):
 
 
 class Bugs:
-    """The names of the bugs that are on, and the fixes, which are separated by commas."""
+    """The injected bugs and the enabled fixes of an exploration. `fixes` is a comma-separated list."""
 
     def __init__(self, names: Iterable[str] = (), fixes: str = "") -> None:
         self._names = frozenset(names)
@@ -55,10 +60,10 @@ class Bugs:
         require_known("options.fixes", fixed, KNOWN_FIXES)
         self.fixes = Fixes(**dict.fromkeys(fixed, True))
 
-    def of(self, none: Switches) -> Switches:
-        """Switch on those that belong to a part; `none` has its switches, all off."""
-        own: Any = none
-        return replace(own, **{each.name: True for each in fields(own) if each.name in self._names})  # type: ignore[no-any-return]
+    def of(self, all_off: Switches) -> Switches:
+        """Return the bug switches of one package with the injected bugs on. `all_off` has its switches, all off."""
+        switches: Any = all_off
+        return replace(switches, **{field.name: True for field in fields(switches) if field.name in self._names})  # type: ignore[no-any-return]
 
 
 Clusters = Mapping[str, Callable[[Bugs], Cluster]]

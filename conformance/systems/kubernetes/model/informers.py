@@ -1,6 +1,8 @@
-"""What a program has not seen yet of the collections that it watches.
+"""Informer lag in the model: the watch events that a component has not observed yet.
 
-A watch delivers its events in their order; of several watches, any may be next.
+When an object changes, the event is appended to a queue in the state of each component that watches it. Observing the event is
+a separate step, so the explorer also tries every action on a stale cache. Each watch delivers in order, but there is no order
+between watches. The controller manager (`manager`) and the scheduler (`scheduling`) share these helpers.
 """
 
 from __future__ import annotations
@@ -22,38 +24,38 @@ START = "start"
 BREAK = "watch breaks"
 
 Pending = tuple[tuple[Seen, ...], ...]
-"""For each watch the events that are announced, but not seen."""
+"""For each watch, the events that have happened but have not been observed."""
 
 
-def opened(path: str, state: str, server: int, now: float) -> Generator[Call, Any, Opened]:
-    """Open a watch on a path."""
-    url = f"{path}{'&' if '?' in path else '?'}{WATCHED}&{state}"
-    answer: Opened = yield Call(API, Sent("GET", url, server=server, now=now))
-    return answer
+def opened(path: str, start_query: str, server: int, now: float) -> Generator[Call, Any, Opened]:
+    """Open a watch on a path. `start_query` is the part of the query that says where it starts."""
+    url = f"{path}{'&' if '?' in path else '?'}{WATCHED}&{start_query}"
+    response: Opened = yield Call(API, Sent("GET", url, server=server, now=now))
+    return response
 
 
 def announced(state: Program, paths: Sequence[str], change: Seen, lag: int | None, *, is_normalized: bool) -> Program | None:
-    """The state of a program with a new event to see. None if it has `lag` events of this watch to see already."""
-    at = paths.index(change.path)
-    if len(state.pending[at]) == lag:
+    """Return a component's state with one more pending event, or None if that watch already has `lag` of them."""
+    watch = paths.index(change.path)
+    if len(state.pending[watch]) == lag:
         return None
-    is_gone = change.type == "DELETED"
-    if is_normalized and not is_gone:
+    is_deletion = change.type == "DELETED"
+    if is_normalized and not is_deletion:
         state = outdated(state, change)
-    state = state._replace(pending=put(state.pending, at, (*state.pending[at], change)))
-    return gone(state, change) if is_normalized and is_gone else state
+    state = state._replace(pending=put(state.pending, watch, (*state.pending[watch], change)))
+    return gone(state, change) if is_normalized and is_deletion else state
 
 
-def put(pending: Pending, at: int, events: tuple[Seen, ...]) -> Pending:
-    """The events with others for one of the watches."""
-    return (*pending[:at], events, *pending[at + 1 :])
+def put(pending: Pending, watch: int, events: tuple[Seen, ...]) -> Pending:
+    """Replace the pending events of one watch."""
+    return (*pending[:watch], events, *pending[watch + 1 :])
 
 
 def to_see(pending: Pending) -> Iterator[Event]:
-    """The watches whose next event can be seen."""
-    return (Event(SEE, at) for at, events in enumerate(pending) if events)
+    """Return a delivery step for each watch that has a pending event."""
+    return (Event(SEE, watch) for watch, events in enumerate(pending) if events)
 
 
 def watch_event(seen: Seen) -> WatchEvent:
-    """An event as a watch delivers it."""
+    """Convert a pending event to the form that an informer takes."""
     return WatchEvent(seen.type, json.loads(seen.text))

@@ -23,11 +23,11 @@ from kubeproof.conformance.systems.kubernetes.model.normalization import changed
 from kubeproof.conformance.systems.kubernetes.model.programs import Program, Work
 
 WORK = "sync", "schedule"
-"""The events in which a program acts upon what it has seen."""
+"""The events in which a component acts on its cache."""
 
 
 class After(NamedTuple):
-    """The argument of an event that happens after so many changes of each watch were seen."""
+    """Wraps an event's argument with the number of pending changes to deliver first, for each watch."""
 
     changes: tuple[int, ...]
     argument: Hashable
@@ -35,7 +35,7 @@ class After(NamedTuple):
 
 @dataclass(frozen=True)
 class LazyDelivery(Program):
-    """A program with informers. `simplified` leaves out of the text of an object what makes no difference to it."""
+    """Wraps a component with informers. `simplified` removes from an object's JSON text what cannot affect the component."""
 
     program: Program
     simplified: Callable[[str], str] = str
@@ -52,8 +52,9 @@ class LazyDelivery(Program):
         if state == self.initial():
             yield from self.program.events(state)
             return
-        for changes in product(*[range(len(each) + 1) for each in state.pending]):
+        for changes in product(*[range(len(queue) + 1) for queue in state.pending]):
             for event in self.program.events(self._after(state, changes)):
+                # Work may follow any deliveries. Other events need none, and a delivery is no longer a step of its own.
                 if event.name in WORK or (event.name != SEE and not any(changes)):
                     yield event._replace(argument=After(changes, event.argument))
 
@@ -65,28 +66,29 @@ class LazyDelivery(Program):
 
     def do(self, state: Any, event: Event) -> Work:
         work = self.program.do(state, event)
-        answer = None
+        response = None
         has_written = False
         while True:
             try:
-                call = work.send(answer)
+                call = work.send(response)
             except StopIteration as end:
                 done: Any = end.value
                 break
-            answer = yield call
-            has_written |= call.is_write and isinstance(answer, Got) and answer.code < 300
-        is_in_vain = event.name in WORK and any(state.pending) and not has_written
-        return None if is_in_vain else done
+            response = yield call
+            has_written |= call.is_write and isinstance(response, Got) and response.code < 300
+        is_stale_no_op = event.name in WORK and any(state.pending) and not has_written
+        return None if is_stale_no_op else done
 
     def observe(self, state: Any, change: Any, *, can_wait: bool = True) -> Hashable | None:
         noted = self.program.observe(state, change, can_wait=can_wait)
         return changed(noted, self.simplified)  # type: ignore[no-any-return]
 
     def after_delivery(self, state: Any, change: Seen) -> Hashable:
-        return self._after(state, tuple([int(path == change.path) for path in self.paths]))  # type: ignore[no-any-return]
+        changes = tuple([1 if path == change.path else 0 for path in self.paths])
+        return self._after(state, changes)  # type: ignore[no-any-return]
 
     def _after(self, state: Any, changes: tuple[int, ...]) -> Any:
-        """The state after so many changes of each watch were seen."""
+        """Return the state after the given number of pending changes of each watch was delivered. The result is memoized."""
         if not any(changes):
             return state
         if (state, changes) not in self._seen:

@@ -1,7 +1,11 @@
-"""Programs of which one leads: client-go's elector of impl/election decides who.
+"""Leader election for the replicated components of a model, using client-go's elector from `impl/election`.
 
-No time passes here. A lease expires only if its holder does not renew it, since it has ended, is paused or cut off; the scenarios
-`election-...` explore what the clocks permit. So an elector that has to wait waits as long as it takes, in a single step.
+`Leading` wraps a controller manager or scheduler so that it is active only while it considers itself leader. `Leases` is the
+component that stores their Leases.
+
+Time is abstracted away. A Lease expires only if its holder has stopped renewing it, because it has crashed, is paused or is
+partitioned. A candidate then waits out the lease duration within a single step. The scenarios `election-...` explore what
+clocks permit.
 """
 
 from __future__ import annotations
@@ -22,14 +26,16 @@ from kubeproof.impl.election.state import Callback, CallbackKind, ElectorState, 
 
 LEASES = "leases"
 ENDED = "ended"
-"""The holder that has ended. A process that starts again has another identity."""
+"""Replaces the identity of a holder that has crashed, since a restarted process has a new identity."""
 OWN, OTHER = 1, 2
-"""The version of a Lease for its holder, and for everybody else. They are only compared with the newest one."""
+"""The resourceVersion of a Lease for its holder, and for other candidates. Two suffice, as they are only compared with the
+latest.
+"""
 OPTIONS = Options()
 
 
 class Lock(NamedTuple):
-    """The record of a Lease, and whether its holder renews it no more."""
+    """The record of a Lease, and whether its holder has stopped renewing it."""
 
     record: LeaderElectionRecord | None = None
     is_silent: bool = False
@@ -51,7 +57,7 @@ class Heard(NamedTuple):
 
 @dataclass(frozen=True)
 class Leases(Program):
-    """The Leases of several components. If masters may be paused, all Leases expire that one of them holds."""
+    """The component that stores the Leases. With `pauses`, a control-plane node may pause, so that all its Leases expire."""
 
     locks: int
     pauses: bool = False
@@ -60,48 +66,49 @@ class Leases(Program):
         return (Lock(),) * self.locks
 
     def events(self, state: tuple[Lock, ...]) -> Iterator[Event]:
-        holders = {each.record.holder_identity for each in state if each.record and not each.is_silent}
+        holders = {lock.record.holder_identity for lock in state if lock.record and not lock.is_silent}
         if self.pauses:
             yield from (Event("pause", holder, "pauses") for holder in sorted(holders))
 
     def do(self, state: tuple[Lock, ...], event: Event) -> Work:
-        yield from ()
+        yield from ()  # A step must be a generator, even if it calls no other component.
         return Done(_silenced(state, str(event.argument), str(event.argument)))
 
     def serve(self, state: tuple[Lock, ...], request: Ask) -> Done:
         lock = state[request.lock]
-        own = request.request.identity
-        is_own = lock.record is not None and lock.record.holder_identity == own
-        served = lease.step(LeaseState(lock.record, OWN if is_own else OTHER), request.request)
+        sender = request.request.identity
+        is_holder = lock.record is not None and lock.record.holder_identity == sender
+        served = lease.step(LeaseState(lock.record, OWN if is_holder else OTHER), request.request)
         assert served is not None
-        new, (answer,) = served
+        new, (response,) = served
+        # Counting the transitions would make equal situations different states.
         record = new.record and new.record._replace(leader_transitions=0)
-        if record != lock.record or (is_own and request.request.record):
+        if record != lock.record or (is_holder and request.request.record):
             lock = Lock(record)
-            answer = answer._replace(resource_version=OWN)
-        return Done((*state[: request.lock], lock, *state[request.lock + 1 :]), Heard(answer, lock.is_silent))
+            response = response._replace(resource_version=OWN)
+        return Done((*state[: request.lock], lock, *state[request.lock + 1 :]), Heard(response, lock.is_silent))
 
     def observe(self, state: tuple[Lock, ...], change: str, *, can_wait: bool = True) -> tuple[Lock, ...]:  # noqa: ARG002
-        """A master has ended."""
+        """Note that the control-plane node with the identity `change` has crashed."""
         return _silenced(state, change, ENDED)
 
 
-def _silenced(state: tuple[Lock, ...], holder: str, shown: str) -> tuple[Lock, ...]:
-    return tuple(
-        [
-            Lock(each.record._replace(holder_identity=shown), is_silent=True)
-            if each.record and each.record.holder_identity == holder
-            else each
-            for each in state
-        ]
-    )
+def _silenced(state: tuple[Lock, ...], holder: str, new_identity: str) -> tuple[Lock, ...]:
+    """Mark the Leases of a holder as no longer renewed, and rename that holder to `new_identity`."""
+    locks = []
+    for lock in state:
+        if lock.record and lock.record.holder_identity == holder:
+            locks.append(Lock(lock.record._replace(holder_identity=new_identity), is_silent=True))
+        else:
+            locks.append(lock)
+    return tuple(locks)
 
 
 @dataclass(frozen=True)
 class Leading(Program):
-    """A program that works while its elector leads. When it begins, it has no memory.
+    """Wraps a component so that it is active only while its elector is leader. It starts each term with an empty state.
 
-    If it `may_crash`, the whole process ends at any moment, also between two of its writes, and starts again.
+    With `may_crash`, the process may crash and restart at any moment, also between two of its writes.
     """
 
     program: Program
@@ -150,10 +157,11 @@ class Leading(Program):
 
 
 def acquired(identity: str, lock: int) -> Generator[Call, Any, bool]:
-    """Run an elector until it leads, or until it would have to wait for somebody who renews the Lease."""
+    """Run an elector, and return whether it becomes leader. It fails if the current holder still renews the Lease."""
     elector = Elector(identity, OPTIONS)
-    state, outputs, is_silent = *_taken(elector, elector.initial(), Signal.START), True
-    for _ in range(2):
+    state, outputs = _taken(elector, elector.initial(), Signal.START)
+    is_silent = True
+    for _ in range(2):  # The second attempt follows the expiry of the Lease that the first has observed.
         while request := _request(outputs):
             heard: Heard = yield Call(LEASES, Ask(lock, request))
             is_silent = heard.is_silent
@@ -168,9 +176,9 @@ def acquired(identity: str, lock: int) -> Generator[Call, Any, bool]:
 
 
 def renewed(identity: str, lock: int) -> Generator[Call, Any, bool]:
-    """Let a leader renew its Lease. If somebody else has it, every attempt fails until the deadline."""
+    """Let a leader renew its Lease, and return whether it succeeds. If another process holds it, retries would fail too."""
     elector = Elector(identity, OPTIONS)
-    (state, outputs) = _renewing(identity)
+    state, outputs = _renewing(identity)
     while request := _request(outputs):
         heard: Heard = yield Call(LEASES, Ask(lock, request))
         state, outputs = _taken(elector, state, heard.answer)
@@ -179,7 +187,7 @@ def renewed(identity: str, lock: int) -> Generator[Call, Any, bool]:
 
 @cache
 def _renewing(identity: str) -> tuple[ElectorState, tuple[Output, ...]]:
-    """An elector that has led for a while, and the next renewal."""
+    """Return the state of an established leader, and the outputs with which it starts its next renewal."""
     elector = Elector(identity, OPTIONS)
     stored = LeaseState()
     state, outputs = _taken(elector, elector.initial(), Signal.START)
@@ -199,8 +207,8 @@ def _taken(elector: Elector, state: ElectorState, event: Any) -> tuple[ElectorSt
 
 
 def _request(outputs: tuple[Output, ...]) -> Request | None:
-    return next((each for each in outputs if isinstance(each, Request)), None)
+    return next((output for output in outputs if isinstance(output, Request)), None)
 
 
 def _called(outputs: tuple[Output, ...], kind: CallbackKind) -> bool:
-    return any(isinstance(each, Callback) and each.kind is kind for each in outputs)
+    return any(isinstance(output, Callback) and output.kind is kind for output in outputs)

@@ -1,4 +1,9 @@
-"""A program with controllers: kube-controller-manager, a kubelet, or the cloud's controllers. One step is one key's."""
+"""Runs the reference's controllers as a component of the model checker.
+
+`Manager` stands for any process that consists of informers and work queues: kube-controller-manager, cloud-controller-manager
+or a kubelet. Its steps are to start and list, to observe one watch event, to sync one key, to lose a watch, and to crash. Each
+step restores the `Workers` of `impl/client` from an immutable state, runs them, and exports their state again.
+"""
 
 from __future__ import annotations
 
@@ -32,11 +37,11 @@ from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.workers import Workers, WorkersState
 
 SHORT_S = 1
-"""Shorter waits may be over at any time, also where no time passes."""
+"""A requeue delay below this many seconds may expire at any moment, even in a model without a clock."""
 
 
 class Managing(NamedTuple):
-    """The state of the controllers, None if the program does not run; what it has not seen yet, and what is outside."""
+    """The state of a manager: its workers (None while it is stopped), its pending watch events, and its machine or cloud."""
 
     workers: WorkersState | None
     pending: Pending = ()
@@ -44,18 +49,18 @@ class Managing(NamedTuple):
 
 
 class Outside:
-    """A machine or a cloud, which goes on without the program that looks after it. Here there is nothing."""
+    """The adapter for external state, such as a machine or a cloud, which survives a crash. This base class has no state."""
 
     def initial(self) -> Hashable:
-        """The first state."""
+        """Return the initial state."""
         return None
 
     def restore(self, state: Any) -> Any:
-        """What the controllers work on."""
+        """Build the mutable object that the controllers act on."""
         return state
 
     def export(self, thing: Any) -> Hashable:
-        """Its state after their step."""
+        """Return the immutable state of that object after a step."""
         return thing  # type: ignore[no-any-return]
 
 
@@ -64,11 +69,13 @@ NOTHING = Outside()
 
 @dataclass(frozen=True)
 class Manager(Program):
-    """`servers` are the API servers at which it may start. It may crash, and its watches may break, for a budget each.
+    """A process with controllers.
 
-    If it `has_clock`, a key waits for its time; else its time may come whenever nothing is due.
-    For `is_normalized`, see normalization.py.
-    `outside` belongs to it alone, unless another component keeps it, which `kept_by` names.
+    - `servers` are the API servers to which it may connect, and `lag` bounds the pending events of each watch.
+    - `crashes` and `breaks` enable crashes and broken watches, each within its budget.
+    - With `has_clock`, a requeued key waits for its time. Otherwise that time may come whenever no other key is due.
+    - For `is_normalized`, see `normalization`.
+    - `outside` is part of its own state, unless `kept_by` names a component that holds it for several managers.
     """
 
     controllers: Callable[[Any], Sequence[Controller]]
@@ -98,27 +105,29 @@ class Manager(Program):
     @cached_property
     def watched(self) -> dict[str, Resource]:
         """The paths that it watches, with their collections."""
-        watches = [each for controller in self._controllers(self.initial()) for each in controller.watches]
-        return {each.resource.everywhere + (f"?{each.selector}" if each.selector else ""): each.resource for each in watches}
+        watches = [watch for controller in self._controllers(self.initial()) for watch in controller.watches]
+        return {watch.resource.everywhere + (f"?{watch.selector}" if watch.selector else ""): watch.resource for watch in watches}
 
     def events(self, state: Managing) -> Iterator[Event]:
         if state.workers is None:
             yield from (Event(START, server) for server in self.servers)
             return
         yield from to_see(state.pending)
-        for at, worker in enumerate(state.workers.workers):
+        for index, worker in enumerate(state.workers.workers):
             waiting = [key for key, wait_s in worker.queue.waiting if self.has_clock or wait_s < SHORT_S or not worker.queue.due]
             for key in dict.fromkeys((*worker.queue.due, *sorted(waiting, key=repr))):
-                yield Event("sync", (at, key))
+                yield Event("sync", (index, key))
         if self.crashes:
             yield Event("crash", costs="crashes")
         if self.breaks:
-            yield from (Event(BREAK, (at, server), "breaks") for at in range(len(state.pending)) for server in self.servers)
+            yield from (Event(BREAK, (index, server), "breaks") for index in range(len(state.pending)) for server in self.servers)
 
     def do(self, state: Managing, event: Event) -> Work:
         if event.name == "crash":
             return Done(Managing(None, outside=state.outside))
-        now: float = api.START + ((yield Call(CLOCK, None)) if self.has_clock else 0)
+        now = api.START
+        if self.has_clock:
+            now += yield Call(CLOCK, None)
         argument: Any = event.argument
         if event.name == START:
             return (yield from self._start(state, argument, now))
@@ -129,10 +138,10 @@ class Manager(Program):
             version = FIRST_VERSION - len(rest) if self.is_normalized else first.version
             return self._seen(state, argument, News([watch_event(first)], version=version), tuple(rest))
         if event.name == BREAK:
-            at, server = argument
-            return (yield from self._begun(state, at, server, now))
-        number, key = argument
-        return (yield from self._sync(state, number, key, now))
+            watch, server = argument
+            return (yield from self._begun(state, watch, server, now))
+        worker, key = argument
+        return (yield from self._sync(state, worker, key, now))
 
     def observe(self, state: Managing, change: Seen, *, can_wait: bool = True) -> Hashable | None:
         if state.workers is None:
@@ -142,7 +151,7 @@ class Manager(Program):
         return announced(state, self.paths, change, self.lag if can_wait else None, is_normalized=self.is_normalized)
 
     def _version(self, new: Opened) -> int:
-        """The version up to which a new watch has shown everything."""
+        """Return the version up to which a new watch has delivered everything."""
         return FIRST_VERSION - len(new.later) if self.is_normalized else new.version
 
     def _controllers(self, state: Managing) -> Sequence[Controller]:
@@ -157,24 +166,25 @@ class Manager(Program):
             pending.append(new.later)
         return Done(state._replace(workers=self._exported(workers), pending=tuple(pending)))
 
-    def _begun(self, state: Managing, at: int, server: int, now: float) -> Work:
-        """Begin a watch again."""
-        new = yield from opened(self.paths[at], after_a_break(self.bugs), server, now)
-        return self._seen(state, at, News([*map(watch_event, new.first)], True, self._version(new)), new.later)
+    def _begun(self, state: Managing, watch: int, server: int, now: float) -> Work:
+        """Reopen a broken watch, and replace the cache with what it lists."""
+        new = yield from opened(self.paths[watch], after_a_break(self.bugs), server, now)
+        return self._seen(state, watch, News([*map(watch_event, new.first)], True, self._version(new)), new.later)
 
-    def _seen(self, state: Managing, at: int, news: News, later: tuple[Seen, ...]) -> Done:
+    def _seen(self, state: Managing, watch: int, news: News, later: tuple[Seen, ...]) -> Done:
+        """Pass events to the informer of one watch. The `later` ones remain pending."""
         workers = self._restored(state, self._controllers(state))
-        workers.observe([*self.watched.values()][at], news, api.START)
-        return Done(state._replace(workers=self._exported(workers), pending=put(state.pending, at, later)))
+        workers.observe([*self.watched.values()][watch], news, api.START)
+        return Done(state._replace(workers=self._exported(workers), pending=put(state.pending, watch, later)))
 
     def _sync(self, state: Managing, number: int, key: Hashable, now: float) -> Work:
         outside = self.outside.restore((yield Call(self.kept_by, None)) if self.kept_by else state.outside)
         workers = self._restored(state, self.controllers(outside))
-        time = next(time for at, each, time in workers.tasks() if (at, each) == (number, key))
-        if time is not None and time > now:
-            if self.has_clock and time > now + SHORT_S:
+        due_at = next(due_at for worker, queued_key, due_at in workers.tasks() if (worker, queued_key) == (number, key))
+        if due_at is not None and due_at > now:
+            if self.has_clock and due_at > now + SHORT_S:
                 return None
-            now = now if time < now + SHORT_S else time
+            now = now if due_at < now + SHORT_S else due_at
         yield from answered(workers.work_on(number, key, now, self.agent), now)
         after = self.outside.export(outside)
         if self.kept_by:
@@ -189,22 +199,25 @@ class Manager(Program):
         return workers
 
     def _exported(self, workers: Workers) -> WorkersState:
-        """The state without what makes no difference: the order of keys that are due, and how often one has failed."""
+        """Return the workers' canonical state. It omits the order of due keys, failure counts, and writes already observed."""
         state = workers.export(api.START)
-        simple = []
-        for each in state.workers:
-            short = [key for key, wait_s in each.queue.waiting if wait_s < SHORT_S]
-            due = tuple(sorted({*each.queue.due, *short}, key=repr))
-            waiting = frozenset([(key, wait_s) for key, wait_s in each.queue.waiting if key not in due])
-            left = [(key, tuple([one for one in some if not workers.has_seen(one, api.START)])) for key, some in each.written]
-            written = frozenset([(key, some) for key, some in left if some])
-            queue = each.queue._replace(due=due, waiting=waiting, failures=frozenset())
-            simple.append(each._replace(queue=queue, written=written))
-        return state._replace(workers=tuple(simple))
+        canonical = []
+        for worker in state.workers:
+            short = [key for key, wait_s in worker.queue.waiting if wait_s < SHORT_S]
+            due = tuple(sorted({*worker.queue.due, *short}, key=repr))
+            waiting = frozenset([(key, wait_s) for key, wait_s in worker.queue.waiting if key not in due])
+            awaited = [
+                (key, tuple([write for write in writes if not workers.has_seen(write, api.START)]))
+                for key, writes in worker.written
+            ]
+            written = frozenset([(key, writes) for key, writes in awaited if writes])
+            queue = worker.queue._replace(due=due, waiting=waiting, failures=frozenset())
+            canonical.append(worker._replace(queue=queue, written=written))
+        return state._replace(workers=tuple(canonical))
 
 
 def answered(work: Requests, now: float) -> Work:
-    """Send the requests of a program to the API server."""
+    """Forward each request of a component to the API server, and pass the response back."""
     response: Response | None = None
     while True:
         try:

@@ -1,4 +1,9 @@
-"""The model of a cluster: its programs beside the API servers, with everything that may happen."""
+"""Builds the explorer's model of one of the example clusters in `clusters/`. This is the entry point of the package.
+
+`model` looks the cluster up by name, injects the selected bugs and faults, adds the API server, and converts the cluster's
+property to the explorer's form. Its parameters are the sizes and options of `kubeproof explore` and of scenario files.
+`describe` summarizes states for counterexamples.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +45,7 @@ KNOWN_BUGS = {
     **PLUGIN_BUGS,
 }
 CHAIN_MAX = 400
-"""A step may send dozens of requests, and each informs all who watch."""
+"""The bound on synchronous messages per step. A step may send dozens of requests, and each notifies all watchers."""
 
 
 def model(
@@ -62,26 +67,28 @@ def model(
     """
     require_known("options.without", [without] if without else [], RELEASED_NAMES)
     require_known("bugs", bugs, KNOWN_BUGS)
-    on = Bugs(bugs, fixes)
+    injected = Bugs(bugs, fixes)
     faults = {"crashes": crashes, "breaks": breaks, "lost answers": lost_answers}
-    made = _with_faults(cluster, CLUSTERS[cluster](on), {name: count for name, count in faults.items() if count})
-    if late and any(isinstance(each, Manager) and each.outside is not NOTHING for each in made.programs.values()):
+    definition = _with_faults(cluster, CLUSTERS[cluster](injected), {name: count for name, count in faults.items() if count})
+    if late and any(isinstance(each, Manager) and each.outside is not NOTHING for each in definition.programs.values()):
         problem = f"expected 0 for {cluster}: machines and clouds change at the end of a step, even if a write is delayed"
         raise InvalidInput("size.late", None, problem)
-    watches = {name: program.paths for name, program in made.programs.items()}
+    watches = {name: program.paths for name, program in definition.programs.items()}
     server = Api(
-        made.setup,
+        definition.setup,
         watches,
-        on.of(ServerBugs()),
-        made.lagging,
-        history=made.history,
-        has_repeated=REPEATED in made.budgets,
-        has_backup=RESTORES in made.budgets,
-        cancels_watches=made.cancels_watches,
-        is_normalized=made.is_normalized,
+        injected.of(ServerBugs()),
+        definition.lagging,
+        history=definition.history,
+        has_repeated=REPEATED in definition.budgets,
+        has_backup=RESTORES in definition.budgets,
+        cancels_watches=definition.cancels_watches,
+        is_normalized=definition.is_normalized,
     )
-    budgets: dict[str, int | None] = {**made.budgets, **({LATE: late} if late else {})}
-    system = Programs({API: server, **made.programs}, has_late_writes=LATE in budgets)
+    budgets: dict[str, int | None] = {**definition.budgets}
+    if late:
+        budgets[LATE] = late
+    system = Programs({API: server, **definition.programs}, has_late_writes=LATE in budgets)
     return Model(
         system,
         system.names,
@@ -90,22 +97,22 @@ def model(
         budgets=budgets,
         describe=describe,
         narrate=partial(narrate, system),
-        bounds={LAG: min([lag for each in made.programs.values() for lag in _lags(each)], default=0)},
+        bounds={LAG: min([lag for each in definition.programs.values() for lag in _lags(each)], default=0)},
         set_by={"lost answers": "lost_answers"},
-        not_guaranteed={made.promise.id: f"kept here, but the release has the bug {without}"} if without else {},
-        **_promised(server, system.names, made, tuple(name for name in budgets if name != "time")),
+        not_guaranteed={definition.promise.id: f"kept here, but the release has the bug {without}"} if without else {},
+        **_promised(server, system.names, definition, tuple(name for name in budgets if name != "time")),
     )
 
 
 def _lags(program: Any) -> list[int]:
-    """The lag of a program with informers, which may be wrapped by others."""
+    """Return the bound on the informer lag of a component, which may be wrapped. The list is empty if it has no informers."""
     if isinstance(program, Manager | SchedulerProgram):
         return [program.lag]
     return _lags(program.program) if hasattr(program, "program") else []
 
 
 def _with_faults(name: str, cluster: Cluster, faults: Mapping[str, int]) -> Cluster:
-    """The cluster with these faults of its programs."""
+    """Enable these faults in all components that support them. A fault that none supports is invalid input."""
     for fault in faults:
         if not any(_switch(fault) in _fields(program) for program in cluster.programs.values()):
             raise InvalidInput(f"size.{_switch(fault)}", None, f"expected 0 for {name}: this happens to none of its components")
@@ -131,10 +138,11 @@ def _faulty(program: Program, faults: Iterable[str]) -> Program:
 
 
 def _promised(server: Api, names: Sequence[str], cluster: Cluster, faults: tuple[str, ...]) -> dict[str, Any]:
+    """Return the cluster's property as a keyword argument of `Model`."""
     promise: Promise = cluster.promise
 
     def holds(*states: Any) -> bool:
-        before: list[Any] = [each.before if isinstance(each, Suspended) else each for each in states]
+        before: list[Any] = [state.before if isinstance(state, Suspended) else state for state in states]
         return promise.holds(View(server, before[0]), dict(zip(names, before, strict=True)))
 
     if not promise.is_goal:
@@ -150,7 +158,7 @@ vars(model)["choices"] = {"cluster": tuple(CLUSTERS)}
 
 
 def describe(value: Any) -> str:
-    """A state in a few words."""
+    """Summarize a state or a message in a few words."""
     match value:
         case Stored():
             written = ", ".join(_change(*change) for change in value.log[-1]) if value.log else "nothing"
@@ -181,5 +189,5 @@ def _change(key: str, data: str | None) -> str:
         return f"{name} deleted"
     value = json.loads(data)
     node = value.get("spec", {}).get("nodeName") if value.get("kind") == "Pod" else None
-    ends = " terminating" if "deletionTimestamp" in value.get("metadata", {}) else ""
-    return name + (f" on {node}" if node else "") + ends
+    terminating = " terminating" if "deletionTimestamp" in value.get("metadata", {}) else ""
+    return name + (f" on {node}" if node else "") + terminating

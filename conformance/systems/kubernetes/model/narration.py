@@ -1,4 +1,9 @@
-"""The steps of a small cluster as sentences, each with all its writes."""
+"""Describes the steps of a counterexample of an example cluster in English.
+
+The explorer reports a path as states and messages. `narrate` turns each step into a sentence such as "controller-manager
+observes the deletion of pod web-1; then creates pod web-2". It finds the writes by comparing the stored objects before and
+after the step, and words them with `objects.sentences`.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ _EVENTS = {
     "send": "sends a request that changes nothing",
     "request": "sends a request that changes nothing",
 }
-"""What an event without a request means."""
+"""The description of each event, for steps that have no request to report."""
 
 
 def narrate(
@@ -42,27 +47,27 @@ def narrate(
     path: Sequence[tuple[tuple[Local, ...], Action]],
     busy: Callable[[Suspended], str] = lambda _: "sends a request that is delayed",
 ) -> list[Narrated]:
-    """Word each step of a path. The actor is the name of the component. `busy` words a stop between two requests."""
+    """Describe each step of a path. `busy` supplies the words for a component that stops between two requests."""
     return [Narrated(system.names[action.component], _sentence(system, before, action, busy)) for before, action in path]
 
 
 def _sentence(system: Programs, before: tuple[Local, ...], action: Action, busy: Callable[[Suspended], str]) -> str:
     name = system.names[action.component]
-    (component, event, _) = action.taken[0]
+    component, event, _ = action.taken[0]
     assert isinstance(event, Event)
     if event.name == "pause" and event.argument:
         return f"{_actor(str(event.argument))} is paused, and its Lease expires"
     actor = "a user" if isinstance(event.argument, Sent) else _actor(name)
-    seen = _observed(before[component], event)
+    observed = _observed(before[component], event)
     writes = [*_writes(system, before, action)]
     if event.name == "restore":
         return sentences.sentence("an administrator restores a backup, which", writes)
-    last = next(each.step.state for each in reversed(action.taken) if each.component == component)
-    clauses = [f"observes {seen}"] if seen else []
+    final_state = next(local_step.step.state for local_step in reversed(action.taken) if local_step.component == component)
+    clauses = [f"observes {observed}"] if observed else []
     if writes:
         clauses.append(sentences.sentence("", writes).strip())
-    if isinstance(last, Suspended):
-        clauses.append(busy(last))
+    if isinstance(final_state, Suspended):
+        clauses.append(busy(final_state))
     elif event.name == "request without an answer":
         clauses.append("gets no response")
     elif not writes and event.name != SEE:
@@ -86,42 +91,44 @@ def _happening(event: Event) -> str:
 
 
 def _observed(state: Any, event: Event) -> str:
-    """Return the events of watches that a program takes in a step."""
+    """Describe the watch events that a component observes in a step."""
     pending = getattr(state, "pending", ())
     if isinstance(event.argument, After):
-        taken = [one for some, count in zip(pending, event.argument.changes, strict=True) for one in some[:count]]
+        delivered = [change for queue, count in zip(pending, event.argument.changes, strict=True) for change in queue[:count]]
     else:
-        taken = [pending[event.argument][0]] if event.name.removesuffix(LATELY) == SEE and pending else []
+        delivered = [pending[event.argument][0]] if event.name.removesuffix(LATELY) == SEE and pending else []
     nouns = {"ADDED": "the creation", "MODIFIED": "a change", "DELETED": "the deletion"}
     return sentences.listed(
-        f"{nouns[each.type]} of {sentences.name_of(json.loads(each.text))}" if each.type in nouns else "the end of a watch"
-        for each in taken
+        f"{nouns[delivery.type]} of {sentences.name_of(json.loads(delivery.text))}"
+        if delivery.type in nouns
+        else "the end of a watch"
+        for delivery in delivered
     )
 
 
 def _writes(system: Programs, before: tuple[Local, ...], action: Action) -> Iterator[Clause]:
     """Yield every change of a stored object, every rejected write, and the reads of a step that has neither."""
-    at = system.names.index(API)
-    api = system.programs[at]
-    state = before[at]
+    api_index = system.names.index(API)
+    api = system.programs[api_index]
+    state = before[api_index]
     assert isinstance(api, Api)
-    found: list[Any] = []
+    writes: list[Any] = []
     reads: list[Any] = []
     for component, cause, step in action.taken:
-        if component != at or not isinstance(state, Stored) or not isinstance(step.state, Stored):
+        if component != api_index or not isinstance(state, Stored) or not isinstance(step.state, Stored):
             continue
-        found += _changes(api, state, step.state)
+        writes += _changes(api, state, step.state)
         sent = cause.body.request if isinstance(cause, Message) and isinstance(cause.body, Asked) else None
-        got = next((each.body.answer for each in step.sends if isinstance(each.body, Answered)), None)
-        if isinstance(sent, Sent) and isinstance(got, Got):
+        response = next((message.body.answer for message in step.sends if isinstance(message.body, Answered)), None)
+        if isinstance(sent, Sent) and isinstance(response, Got):
             if sent.method == MAINTENANCE:
-                found.append(Clause("run", f"`{sent.url}`", "on the API server"))
+                writes.append(Clause("run", f"`{sent.url}`", "on the API server"))
             elif sent.method == "GET":
-                reads.append(Clause("read", sent.url, f"(status {got.code})"))
-            elif got.code >= 400 or step.state == state:
-                found += filter(None, [sentences.of_request(sent.request(), Response(got.code, got.body))])
+                reads.append(Clause("read", sent.url, f"(status {response.code})"))
+            elif response.code >= 400 or step.state == state:
+                writes += filter(None, [sentences.of_request(sent.request(), Response(response.code, response.body))])
         state = step.state
-    yield from found or reads
+    yield from writes or reads
 
 
 def _changes(api: Api, before: Stored, after: Stored) -> Iterator[Clause]:
@@ -133,9 +140,11 @@ def _changes(api: Api, before: Stored, after: Stored) -> Iterator[Clause]:
         new = _objects(api, log)
         for key in old | new:
             if old.get(key) != new.get(key):
-                one, other = (json.loads(text) if text else None for text in (old.get(key), new.get(key)))
-                is_object = "name" in (other or one or {}).get("metadata", {})
-                yield sentences.of_change(one, other) if is_object else Clause("update", key.removeprefix("/registry/"))
+                old_object, new_object = (json.loads(text) if text else None for text in (old.get(key), new.get(key)))
+                is_object = "name" in (new_object or old_object or {}).get("metadata", {})
+                yield (
+                    sentences.of_change(old_object, new_object) if is_object else Clause("update", key.removeprefix("/registry/"))
+                )
         old = new
 
 

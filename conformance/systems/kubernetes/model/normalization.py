@@ -22,40 +22,40 @@ State = TypeVar("State")
 
 
 def outdated(state: State, change: Seen) -> State:
-    """The state of a program that has an older state of an object than this one."""
+    """Give the stale version to all copies that a component has of an object that has just changed."""
     uid = f'"uid": "{json.loads(change.text)["metadata"]["uid"]}"'
-    newest, old = (f'"resourceVersion": "{version}", {uid}' for version in (FIRST_VERSION, FIRST_VERSION - 1))
-    return _replaced(state, {newest: old})  # type: ignore[no-any-return]
+    latest, stale = (f'"resourceVersion": "{version}", {uid}' for version in (FIRST_VERSION, FIRST_VERSION - 1))
+    return _replaced(state, {latest: stale})  # type: ignore[no-any-return]
 
 
 def gone(state: State, change: Seen) -> State:
-    """The state of a program that may still know an object that is gone. Its uid, and a generated name, may be given again."""
+    """Rename a component's copies of a deleted object, so that a new object can reuse its UID and generated name."""
     metadata = json.loads(change.text)["metadata"]
     names = {metadata["uid"]: "uid"} | ({metadata["name"]: "name"} if "generateName" in metadata else {})
     text = repr(state)
-    number = next(each for each in count(1) if f"gone-{each}-" not in text)
+    number = next(free for free in count(1) if f"gone-{free}-" not in text)
     return _replaced(state, {old: f"gone-{number}-{kind}" for old, kind in names.items()})  # type: ignore[no-any-return]
 
 
 def aged(workers: WorkersState, resource: Resource) -> WorkersState:
-    """Controllers that have one more change of a collection to see. Versions count back from the newest one."""
+    """Decrement the versions that controllers hold of a collection that has just changed. They count back from the latest."""
 
     def older(written: Written) -> Written:
         return written._replace(version=written.version - 1) if written.resource == resource and not written.uid else written
 
-    versions = tuple([(each, version - (each == resource)) for each, version in workers.versions])
-    all_written = [
-        each._replace(written=frozenset([(key, tuple(map(older, some))) for key, some in each.written]))
-        for each in workers.workers
+    versions = tuple([(watched, version - 1 if watched == resource else version) for watched, version in workers.versions])
+    aged_workers = [
+        worker._replace(written=frozenset([(key, tuple(map(older, writes))) for key, writes in worker.written]))
+        for worker in workers.workers
     ]
-    return workers._replace(versions=versions, workers=tuple(all_written))
+    return workers._replace(versions=versions, workers=tuple(aged_workers))
 
 
 @cache
 def without_old_status(text: str) -> str:
-    """The text of an object, without its status if it is an old state of a ReplicaSet.
+    """Remove the status from the JSON text of a stale ReplicaSet. Return any other text unchanged.
 
-    Its controller compares the status with what it counts, and its update is rejected, as the version is old.
+    That status cannot matter: the controller only uses it to decide on a status update, which fails for a stale version.
     """
     if f'"resourceVersion": "{FIRST_VERSION - 1}"' not in text or '"kind": "ReplicaSet"' not in text:
         return text
@@ -64,7 +64,7 @@ def without_old_status(text: str) -> str:
 
 
 def _replaced(value: Any, names: dict[str, str]) -> Any:
-    """A value in which texts are replaced wherever they occur."""
+    """Replace substrings in all strings of a nested value."""
 
     def replaced(text: str) -> str:
         for old, new in names.items():
@@ -75,7 +75,7 @@ def _replaced(value: Any, names: dict[str, str]) -> Any:
 
 
 def changed(value: Any, change: Callable[[str], str]) -> Any:
-    """A value in which all texts are changed. What does not change stays the same object."""
+    """Apply a function to all strings of a nested value. Unchanged tuples and objects keep their identity."""
     if isinstance(value, str):
         return change(value)
     if isinstance(value, ObjectInfo):
@@ -83,10 +83,10 @@ def changed(value: Any, change: Callable[[str], str]) -> Any:
         new_text = change(text)
         return value if new_text == text else type(value)(json.loads(new_text))
     if isinstance(value, tuple):
-        parts = [changed(each, change) for each in value]
+        parts = [changed(part, change) for part in value]
         if all(new is old for new, old in zip(parts, value, strict=True)):
             return value
         return type(value)(*parts) if hasattr(value, "_fields") else tuple(parts)
     if isinstance(value, frozenset):
-        return frozenset([changed(each, change) for each in value])
+        return frozenset([changed(part, change) for part in value])
     return value

@@ -1,4 +1,8 @@
-"""The objects of small clusters, and requests about them."""
+"""Fixtures for the example clusters in `clusters/`.
+
+The builders return the requests that create minimal nodes, pods and workloads, so that a setup reads like `(ACCOUNT,
+new_node("a"), new_pod("p"))`. The functions at the end help to write the clusters' properties.
+"""
 
 from __future__ import annotations
 
@@ -17,43 +21,43 @@ DEFAULT = "default"
 
 
 def new(resource: Resource, name: str, namespace: str = DEFAULT, server: int = 0, **fields: Any) -> Sent:
-    """Create an object. `metadata` is completed with the name."""
+    """Return the request that creates an object. The name is added to its `metadata`."""
     value = fields | {"metadata": {"name": name} | fields.get("metadata", {})}
     return send("POST", resource.path(namespace), value, server)
 
 
 ACCOUNT = new(SERVICE_ACCOUNTS, DEFAULT)
-"""Pods need it."""
+"""Creates the default ServiceAccount, without which pods are rejected."""
 
 
 def new_node(name: str, cpu: str = "1", **fields: Any) -> Sent:
-    """A node with room for one pod."""
+    """Return the request that creates a ready node, by default with capacity for one pod."""
     status = {"allocatable": {"cpu": cpu, "pods": "10"}, "conditions": READY}
     return new(NODES, name, "", **{"status": status, **fields})
 
 
 def new_pod(name: str, cpu: str = "1", metadata: Object | None = None, **spec: Any) -> Sent:
-    """A pod that needs one CPU, and tolerates every taint."""
+    """Return the request that creates a pod, which by default needs one CPU and tolerates every taint."""
     container = {"name": "c", "image": "app", "resources": {"requests": {"cpu": cpu}}}
     spec = {"containers": [container], "tolerations": [{"operator": "Exists"}]} | spec
     return new(PODS, name, metadata=metadata or {}, spec=spec)
 
 
 def workload(resource: Resource, **spec: Any) -> Sent:
-    """A workload with pods of its own."""
+    """Return the request that creates the workload `web` with a minimal pod template."""
     return new(resource, "web", spec={"selector": {"matchLabels": LABELS}, "template": TEMPLATE, **spec})
 
 
 def report(name: str, ready: str = "True") -> Sent:
-    """The kubelet's report that a pod runs."""
+    """Return the status update with which a kubelet reports a running pod."""
     conditions = [{"type": "Ready", "status": ready}]
     status = {"phase": "Running", "podIP": "10.0.0.1", "podIPs": [{"ip": "10.0.0.1"}], "conditions": conditions}
     return send("PATCH", f"{PODS.path(DEFAULT, name)}/status", {"status": status})
 
 
 def names(objects: list[Object]) -> set[str]:
-    """Their names."""
-    return {each["metadata"]["name"] for each in objects}
+    """Return the names of objects."""
+    return {value["metadata"]["name"] for value in objects}
 
 
 def keeps(kind: str, name: str, user: str = "user", requests: int = 0) -> Callable[[View, Mapping[str, Any]], bool]:
@@ -62,5 +66,5 @@ def keeps(kind: str, name: str, user: str = "user", requests: int = 0) -> Callab
 
 
 def condition(value: Object, type_: str) -> str:
-    """The status of a condition, "" if there is none."""
+    """Return the status of a condition, or "" if it is absent."""
     return str(condition_of(value, type_).get("status", ""))

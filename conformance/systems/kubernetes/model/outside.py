@@ -1,4 +1,9 @@
-"""Machines and the cloud: they go on when the programs stop that look after them."""
+"""The model's state outside the API: the containers on a machine, and the resources of a cloud.
+
+Containers keep running when the kubelet crashes, and a load balancer outlives the controller that created it. So this state is
+kept apart from the controllers' memory. `Machines` and `Clouds` convert between the mutable objects of `impl/` and the hashable
+values that the explorer needs. `Kept` shares such a value between several components.
+"""
 
 from __future__ import annotations
 
@@ -18,19 +23,19 @@ from kubeproof.impl.scheduler.framework import PodInfo
 
 
 class MachineState(NamedTuple):
-    """The pods of which a machine has containers, and those that have their room."""
+    """The pods that have containers on a machine, and the pods that its kubelet has admitted."""
 
     pods: tuple[NodePod, ...] = ()
     admitted: tuple[PodInfo, ...] = ()
 
     def running(self, now: float) -> list[NodePod]:
-        """The pods of which containers run."""
-        return [each for each in self.pods if each.is_running(now)]
+        """Return the pods with running containers."""
+        return [pod for pod in self.pods if pod.is_running(now)]
 
 
 @dataclass(frozen=True)
 class Machines(Outside):
-    """A machine with its name and number."""
+    """Converts the state of the machine with this name and number."""
 
     name: str
     number: int = 1
@@ -40,19 +45,19 @@ class Machines(Outside):
 
     def restore(self, state: Any) -> Machine:
         machine = Machine(self.name, self.number)
-        machine.pods = {each.uid: each for each in state.pods}
-        machine.admitted = {each.uid: each for each in state.admitted}
+        machine.pods = {pod.uid: pod for pod in state.pods}
+        machine.admitted = {pod.uid: pod for pod in state.admitted}
         return machine
 
     def export(self, thing: Any) -> Hashable:
-        return MachineState(
-            tuple([thing.pods[uid] for uid in sorted(thing.pods)]), tuple([thing.admitted[uid] for uid in sorted(thing.admitted)])
-        )
+        pods = tuple([thing.pods[uid] for uid in sorted(thing.pods)])
+        admitted = tuple([thing.admitted[uid] for uid in sorted(thing.admitted)])
+        return MachineState(pods, admitted)
 
 
 @dataclass(frozen=True)
 class Clouds(Outside):
-    """A cloud with these resources at first."""
+    """Converts the state of a cloud that starts with these resources."""
 
     resources: Resources
 
@@ -71,7 +76,10 @@ class Clouds(Outside):
 
 @dataclass(frozen=True)
 class Kept(Program):
-    """What several programs work on, such as the cloud of two controller managers: they take its state, and return it changed."""
+    """Holds external state that components share, such as the cloud of two controller managers.
+
+    It is a register: the request None reads the state, and any other request replaces it.
+    """
 
     outside: Outside
 

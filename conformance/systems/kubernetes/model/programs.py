@@ -1,7 +1,11 @@
-"""Programs that send requests and wait for the responses, as components of an exploration.
+"""Lets the model checker run components that make blocking calls, such as a controller that waits for the API server.
 
-A program's step is a function that calls others. As it is pure, a half-done one can be kept as a value: the state before, the
-event, and the answers so far. With the next answer it is run again from its start.
+The explorer knows only immutable states and messages. A `Program` instead writes a step as a generator, which yields a `Call`
+and is resumed with the response. `Programs` is the adapter between the two.
+
+A running generator cannot be hashed or copied. But a step is deterministic, so an unfinished one is stored as its inputs
+(`Suspended`): the state before it, the event, and the responses so far. When the next response arrives, the step is replayed
+from its start. This also lets a write be delayed while other components run.
 """
 
 from __future__ import annotations
@@ -15,13 +19,13 @@ API = "api"
 CLOCK = "clock"
 """Names of components."""
 LATE = "late"
-"""The budget of writes that take time, while everything else goes on."""
+"""The budget of steps whose writes are delayed while other components run."""
 LAG = "lag"
-"""The bound of the events that a program has yet to see."""
+"""The name of the bound on informer lag: the number of watch events that a component has yet to observe."""
 
 
 class Call(NamedTuple):
-    """A request to the component of a name. `is_write` is whether it may come late."""
+    """A request to the component with the name `to`. Only a write can be delayed."""
 
     to: str
     request: Hashable
@@ -29,7 +33,7 @@ class Call(NamedTuple):
 
 
 class Done(NamedTuple):
-    """The end of a step. `notifications` are handed over to components that are not waited for."""
+    """The result of a step: the new state, the response if it has served a request, and one-way `notifications` to others."""
 
     state: Hashable
     answer: Hashable = None
@@ -37,11 +41,11 @@ class Done(NamedTuple):
 
 
 Work = Generator[Call, Any, Done | None]
-"""A step. None: there is nothing to do."""
+"""A running step. It returns None if there is nothing to do."""
 
 
 class Program:
-    """A component. It either calls others or serves them, so that no two of them wait for each other."""
+    """A component of the model. It is either a client or a server, so no two components can wait for each other."""
 
     @property
     def paths(self) -> tuple[str, ...]:
@@ -49,64 +53,68 @@ class Program:
         return ()
 
     def initial(self) -> Hashable:
-        """The first state."""
+        """Return the initial state."""
         raise NotImplementedError
 
     def acting(self, event: Event | None = None) -> Program:  # noqa: ARG002
-        """The program whose step it is to take part in an event, or to observe a change. Equal ones take equal steps."""
+        """Return the component that handles an event, or a change. Replicas that return the same one share memoized steps."""
         return self
 
     def events(self, state: Any) -> Iterable[Event]:
-        """What it may do by itself."""
+        """Return the steps that the component can start by itself."""
         raise NotImplementedError
 
     def prepared(self, state: Any, event: Event) -> tuple[Any, Event]:
-        """The state in which the step begins, and the event for it."""
+        """Return the state and the event to pass to `do`."""
         return state, event
 
     def do(self, state: Any, event: Event) -> Work:
-        """One of these events."""
+        """Run the step for one of the `events`."""
         raise NotImplementedError
 
     def serve(self, state: Any, request: Any) -> Done:
-        """Answer a request."""
+        """Serve the request of another component."""
         raise NotImplementedError
 
     def observe(self, state: Any, change: Any, *, can_wait: bool = True) -> Hashable | None:
-        """The state that has noted the change. None if it has no room for more: the step that makes it does not happen yet.
+        """Return the state with a change queued, or None if the queue is full. The writer's step is then disabled for now.
 
-        That step cannot wait for a program whose write is late, as it makes no room before.
+        `can_wait` is false while this component has a delayed write. It cannot drain its queue then, so the bound is waived.
         """
         raise NotImplementedError
 
     def after_delivery(self, state: Any, change: Any) -> Hashable | None:  # noqa: ARG002
-        """The state that has made room for the change. None if it does that by an event of its own."""
+        """Return the state with a free slot for the change in its queue, or None if only a separate event frees one."""
         return None
 
 
 class Component(int):
-    """The number of a component, as a type of its own, so that a symmetry finds it."""
+    """The index of a component. It has its own type, so that symmetry reduction can find and permute it."""
 
 
 class Asked(NamedTuple):
+    """The message that carries a request."""
+
     caller: Component
     request: Hashable
 
 
 class Answered(NamedTuple):
-    """An answer, and whether the request has changed anything."""
+    """The message that carries a response, and says whether the request has changed the server's state."""
 
     answer: Hashable
     has_changed: bool
 
 
 class Notification(NamedTuple):
+    """A one-way message, such as a watch event."""
+
     change: Hashable
     kind: str = "news"
 
 
 class Suspended(NamedTuple):
-    """A program in the middle of a step. If `is_late`, its next write has not reached its receiver."""
+    """The state of a component in the middle of a step. With `is_late`, its next write is still in flight."""
 
     before: Hashable
     event: Event
@@ -116,10 +124,15 @@ class Suspended(NamedTuple):
 
 GO_ON = Event("go on")
 LATELY = ", late"
+"""Ends the name of the variant of an event whose writes are delayed."""
 
 
 class Programs:
-    """The system. With a budget LATE, an event may stop before each of its writes until it goes on, or until a crash."""
+    """The explorer's system for a set of components.
+
+    With `has_late_writes`, each event has a variant that pauses before each write, until it is resumed or its component
+    crashes.
+    """
 
     def __init__(self, programs: Mapping[str, Program], *, has_late_writes: bool = False) -> None:
         self.names = tuple(programs)
@@ -127,17 +140,17 @@ class Programs:
         self._has_late_writes = has_late_writes
         self._observed: dict[tuple[int, Hashable, Hashable, bool, bool], tuple[Hashable | None, bool]] = {}
         self._done: dict[tuple[int, Suspended], tuple[Call | Done | None, bool]] = {}
-        """Steps that programs have taken: the next call or the end, and whether anything was written."""
+        """Memoized steps: the next call or the result, and whether anything was written."""
 
     def initial(self) -> tuple[Hashable, ...]:
-        """The first state of each program."""
-        return tuple([each.initial() for each in self.programs])
+        """Return the initial state of each component."""
+        return tuple([program.initial() for program in self.programs])
 
     def events(self, component: int, state: Any) -> Iterator[Event]:
-        """The events of a program. One in the middle of a step can only go on or crash."""
+        """Yield the events of a component. In the middle of a step, it can only resume or crash."""
         if isinstance(state, Suspended):
             yield GO_ON
-            yield from (each for each in self.programs[component].events(state.before) if each.name == "crash")
+            yield from (event for event in self.programs[component].events(state.before) if event.name == "crash")
             return
         for event in self.programs[component].events(state):
             yield event
@@ -145,7 +158,7 @@ class Programs:
                 yield event._replace(name=event.name + LATELY, costs=(*budgets_of(event.costs), LATE))
 
     def step(self, component: int, state: Any, event: Event) -> Step | None:
-        """Begin a step, or go on with a late one."""
+        """Start a step, or resume a delayed one."""
         if event == GO_ON:
             return self._go_on(component, state, may_write=True)
         before = state.before if isinstance(state, Suspended) else state
@@ -154,60 +167,61 @@ class Programs:
         return self._go_on(component, Suspended(*self.programs[component].prepared(before, event), is_late=is_late))
 
     def receive(self, component: int, state: Any, message: Message) -> Step | None:
-        """Serve a request, go on with an answer, or note a change."""
+        """Serve a request, resume a step with a response, or queue a notification."""
         body: Any = message.body
         if isinstance(body, Answered):
             return self._go_on(component, state._replace(answers=(*state.answers, body)))
         program = self.programs[component]
         if isinstance(body, Asked):
             done = program.serve(state, body.request)
-            answer = Message(int(body.caller), Answered(done.answer, done.state != state), synchronous=True)
-            return Step(done.state, (*self._notifications(done), answer))
+            response = Message(int(body.caller), Answered(done.answer, done.state != state), synchronous=True)
+            return Step(done.state, (*self._notifications(done), response))
         before = state.before if isinstance(state, Suspended) else state
         can_wait = not (isinstance(state, Suspended) and state.is_late)
         key = id(program.acting()), before, body.change, can_wait, isinstance(state, Suspended)
         if key not in self._observed:
-            noted = program.observe(before, body.change, can_wait=can_wait)
-            is_full = noted is None
+            queued = program.observe(before, body.change, can_wait=can_wait)
+            is_full = queued is None
             if is_full and not isinstance(state, Suspended) and (delivered := program.after_delivery(before, body.change)):
-                noted = program.observe(delivered, body.change)
-            self._observed[key] = noted, is_full
-        noted, is_full = self._observed[key]
-        if noted is None:
+                queued = program.observe(delivered, body.change)
+            self._observed[key] = queued, is_full
+        queued, is_full = self._observed[key]
+        if queued is None:
             return Step(state, beyond=LAG)
-        return Step(state._replace(before=noted) if isinstance(state, Suspended) else noted, labels=(LAG,) if is_full else ())
+        return Step(state._replace(before=queued) if isinstance(state, Suspended) else queued, labels=(LAG,) if is_full else ())
 
-    def _go_on(self, component: int, busy: Suspended, *, may_write: bool = False) -> Step | None:
-        key = id(self.programs[component].acting(busy.event)), busy
+    def _go_on(self, component: int, suspended: Suspended, *, may_write: bool = False) -> Step | None:
+        """Run a step up to its next call or its end. A delayed write is sent only with `may_write`."""
+        key = id(self.programs[component].acting(suspended.event)), suspended
         if key not in self._done:
-            self._done[key] = _run(self.programs[component].do(busy.before, busy.event), busy)
+            self._done[key] = _run(self.programs[component].do(suspended.before, suspended.event), suspended)
         done, has_written = self._done[key]
         if isinstance(done, Call):
-            if done.is_write and busy.is_late and not may_write:
-                return Step(busy)
+            if done.is_write and suspended.is_late and not may_write:
+                return Step(suspended)
             asked = Message(self.names.index(done.to), Asked(Component(component), done.request), synchronous=True)
-            return Step(busy, (asked,))
+            return Step(suspended, (asked,))
         if done is None:
             if not has_written:
                 return None
-            done = Done(busy.before)  # a step that does not happen would take back what was written
+            done = Done(suspended.before)  # Disabling the step now would undo what it has written.
         return Step(done.state, self._notifications(done))
 
     def _notifications(self, done: Done) -> tuple[Message, ...]:
         return tuple([Message(self.names.index(to), Notification(change), synchronous=True) for to, change in done.notifications])
 
 
-def _run(work: Work, busy: Suspended) -> tuple[Call | Done | None, bool]:
-    """Run a step with the answers that there are. Returns its next call or its end, and whether it has changed something.
+def _run(work: Work, suspended: Suspended) -> tuple[Call | Done | None, bool]:
+    """Replay a step with the recorded responses. Return its next call or its result, and whether it has changed anything.
 
-    A late one counts as such, too, since others have seen it begin.
+    A delayed write always counts as a change, since other components have run after the step started.
     """
     has_written = False
     try:
         call = next(work)
-        for answer in busy.answers:
-            has_written |= answer.has_changed or (call.is_write and busy.is_late)
-            call = work.send(answer.answer)
+        for response in suspended.answers:
+            has_written |= response.has_changed or (call.is_write and suspended.is_late)
+            call = work.send(response.answer)
     except StopIteration as end:
         done: Done | None = end.value
         return done, has_written
