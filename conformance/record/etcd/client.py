@@ -1,6 +1,11 @@
-"""A client of etcd's gRPC API (api/etcdserverpb/rpc.proto), which kine and Xline have, too.
+"""A small client of etcd's gRPC API (api/etcdserverpb/rpc.proto), which kine and Xline also implement.
 
-`call` and `send_message` take messages. `ask` and `send` take the JSON of recorded answers (docs/recorded-answers.md).
+`kubeproof record etcd` and the conformance tests of stores use it. It needs no generated stubs, because it encodes the message
+types of the reference (impl/etcd/protobuf.py). gRPC's retries are off, so a request that appears once in a trace is applied at
+most once.
+
+There are two levels: `call` and `send_message` take message objects, while `ask` and `send` take the JSON format of
+docs/recorded-answers.md.
 """
 
 from __future__ import annotations
@@ -48,21 +53,21 @@ OPTIONS = {
 
 
 class User(NamedTuple):
-    """AuthenticateRequest."""
+    """The name and password of an etcd user. It doubles as the message AuthenticateRequest."""
 
     name: str = ""
     password: str = ""
 
 
 class _Token(NamedTuple):
-    """AuthenticateResponse."""
+    """The response to a login, with the token for later requests."""
 
     header: store.ResponseHeader | None = None
     token: str = ""
 
 
 class _Identified(NamedTuple):
-    """StatusResponse, with the ids in its header."""
+    """The first fields of etcd's StatusResponse, with the cluster id and member id in its header."""
 
     header: etcd.MemberHeader | None = None
     version: str = ""
@@ -91,7 +96,7 @@ METHODS: dict[type[Any], tuple[str, Any]] = {
     etcd.MoveLeaderRequest: ("Maintenance/MoveLeader", etcd.MoveLeaderResponse),
     User: ("Auth/Authenticate", _Token),
 }
-"""By the type of a request, its method and the type of its response."""
+"""Maps the type of a request to its gRPC method and the type of its response."""
 _STEPS = {"create_request": recorded.Create, "cancel_request": recorded.Cancel, "progress_request": recorded.Progress}
 
 
@@ -159,12 +164,12 @@ class Client:
         return self._call(request, self._metadata)
 
     def ask(self, op: str, req: JSON) -> JSON:
-        """Send a request. Returns a line of recorded answers: `op`, `req`, and `resp` or `err`."""
+        """Send a request in JSON form, and return the exchange as it is recorded: `op`, `req`, and `resp` or `err`."""
         line: JSON = {"op": op, "req": req}
         try:
             line["resp"] = as_json(self.call(request_of(msgspec.convert(line, recorded.Exchange))))
         except Failed as failure:
-            # Recorded answers have one code for all requests without a response.
+            # The recorded format has one code for all requests without a response.
             code = UNAVAILABLE if failure.code == DEADLINE_EXCEEDED else failure.code
             return line | {"err": {"code": code, "msg": str(failure)}}
         if op == "LeaseGrant" and not req.get("ID"):
@@ -196,15 +201,15 @@ class Client:
             self._user = None  # as etcdctl does
 
     def _call(self, request: Any, metadata: tuple[tuple[str, str], ...]) -> Any:
-        method, response = METHODS[type(request)]
+        method, response_type = METHODS[type(request)]
         if isinstance(request, store.LeaseKeepAliveRequest):  # its method is a stream, here of one request and one response
-            kind = self._channel.stream_unary
+            make_stub = self._channel.stream_unary
             argument = iter([request])
         else:
-            kind = self._channel.unary_unary
+            make_stub = self._channel.unary_unary
             argument = request
         try:
-            return kind(f"/etcdserverpb.{method}", encode, partial(decode, response))(argument, self._limit_s, metadata)
+            return make_stub(f"/etcdserverpb.{method}", encode, partial(decode, response_type))(argument, self._limit_s, metadata)
         except grpc.RpcError as error:
             raise _failure(error) from None
 
@@ -223,7 +228,8 @@ class Stream:
     def send(self, req: JSON) -> None:
         """Send a `create_request`, a `cancel_request` or a `progress_request`."""
         [(name, fields)] = req.items()
-        self._requests.put(watch_request_of(msgspec.convert({"req": fields} if name != "progress_request" else {}, _STEPS[name])))
+        step = {} if name == "progress_request" else {"req": fields}
+        self._requests.put(watch_request_of(msgspec.convert(step, _STEPS[name])))
 
     def send_message(self, request: store.WatchRequest) -> None:
         """Send a request."""

@@ -1,4 +1,9 @@
-"""Sends requests to an API server, and reads watches."""
+"""A minimal HTTP client for a Kubernetes API server, on urllib3, for the recorders in this package.
+
+A recorder needs the raw responses, including errors and Warning headers. So this client follows no redirects and does not
+retry, except once with fresh credentials after a 401. It takes TLS, proxy and credentials from kubeconfig.py, and reports any
+network failure as a one-line InvalidInput. `Watch` collects watch events in a background thread.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,7 @@ class Answer(NamedTuple):
 
 
 class Client:
-    """Sends one request after the other. `read` is called with the text of each body."""
+    """Sends requests sequentially. `read` transforms the text of each response body before it is parsed."""
 
     def __init__(self, access: Access, read: Callable[[str], str] = str) -> None:
         self._access = access
@@ -63,10 +68,12 @@ class Client:
                 response.shutdown()
 
     def send(self, method: str, path: str, headers: Mapping[str, str], body: bytes | None = None) -> Answer:
-        """Send a request. The body of the answer to a watch is the list of its events. Raises InvalidInput."""
+        """Send a request. For a watch, the body of the response is the list of its events. Raises InvalidInput."""
         with self.request(method, path, headers, body) as response:
             text = self._read(response.read().decode("utf-8", "replace"))
-            notes = tuple(re.sub(r"\\(.)", r"\1", each.partition('"')[2][:-1]) for each in response.headers.getlist("Warning"))
+            # A header looks like `299 - "text"`, with backslash escapes in the text.
+            quoted = [header.partition('"')[2][:-1] for header in response.headers.getlist("Warning")]
+            notes = tuple(re.sub(r"\\(.)", r"\1", warning) for warning in quoted)
             if response.status == 200 and re.search(r"[?&]watch=(1|true)\b", path):
                 return Answer(200, [json.loads(line) for line in text.splitlines()], notes)
             is_json = "json" in response.headers.get("Content-Type", "")
@@ -103,7 +110,8 @@ class Client:
     ) -> BaseHTTPResponse:
         if settings is not self._settings or time.monotonic() - self._last > IDLE_S:
             self.close()
-            self._settings, self._pools = settings, _pools(settings)
+            self._pools = _pools(settings)
+            self._settings = settings
         all_headers = HTTPHeaderDict([("User-Agent", "kubeproof"), *settings.headers])
         all_headers.update(headers)
         pool = self._pools.connection_from_url(settings.url)
@@ -125,7 +133,7 @@ class Client:
 
 
 def _pools(settings: Settings) -> PoolManager:
-    """Nothing is sent twice, and no redirect is followed."""
+    """Create the connection pools, direct or through a proxy. They neither retry nor follow redirects."""
     options: dict[str, Any] = {"timeout": TIMEOUT, "retries": False}
     if settings.tls is not None:
         options |= {"ssl_context": settings.tls, "cert_reqs": settings.tls.verify_mode, "server_hostname": settings.server_name}
@@ -142,8 +150,8 @@ def _pools(settings: Settings) -> PoolManager:
 
 
 def _reason(problem: BaseException) -> str:
-    """The text of the first cause: urllib3's own errors name its objects."""
-    while cause := problem.__cause__ or next((each for each in problem.args if isinstance(each, Exception)), None):
+    """Describe the innermost cause of an error. The messages of urllib3's own errors are about its internal objects."""
+    while cause := problem.__cause__ or next((argument for argument in problem.args if isinstance(argument, Exception)), None):
         problem = cause
     if isinstance(problem, json.JSONDecodeError | msgspec.DecodeError):
         return f"expected JSON from an API server, got something else, such as the page of a proxy or a login ({problem})"
@@ -151,14 +159,14 @@ def _reason(problem: BaseException) -> str:
 
 
 def lines_of(response: BaseHTTPResponse) -> Iterator[bytes]:
-    """The whole lines of a response, as they arrive."""
-    begun: list[bytes] = []
+    """Yield the complete lines of a response as they arrive."""
+    partial_line: list[bytes] = []
     while chunk := response.read1(1 << 16):
         *ends, rest = chunk.split(b"\n")
         for end in ends:
-            yield b"".join([*begun, end])
-            begun = []
-        begun.append(rest)
+            yield b"".join([*partial_line, end])
+            partial_line = []
+        partial_line.append(rest)
 
 
 class Watch(Thread):
@@ -183,8 +191,8 @@ class Watch(Thread):
 
     def end(self) -> list[Any]:
         """Close the watch when no event has come for a while. Returns all events."""
-        begun = time.monotonic()
-        while self.is_alive() and time.monotonic() - max(self._last, begun) < QUIET_S:
+        started = time.monotonic()
+        while self.is_alive() and time.monotonic() - max(self._last, started) < QUIET_S:
             time.sleep(QUIET_S / 10)
         self._client.interrupt()
         self.join()

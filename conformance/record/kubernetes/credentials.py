@@ -1,4 +1,9 @@
-"""Finds the credentials of a kubeconfig's user, and runs exec plugins (client-go, plugin/pkg/client/auth/exec/exec.go)."""
+"""Loads the credentials of a kubeconfig's user: a token, a password, a client certificate, or an exec plugin's output.
+
+This lets `kubeproof record` log in with the kubeconfig that kubectl uses, also on managed clusters. kubeconfig.py calls
+`load_credentials` at the start, and again when the credentials expire or are rejected. Exec plugins run as in client-go
+(plugin/pkg/client/auth/exec/exec.go).
+"""
 
 from __future__ import annotations
 
@@ -63,7 +68,7 @@ def _read_authorization(user: User) -> str:
 
 
 def _read_token(user: User) -> str:
-    """The file wins over the field while it can be read."""
+    """Return the bearer token, or "". A readable `tokenFile` takes precedence over `token`."""
     token = user.token
     if provider := user.auth_provider:
         if provider.name != "oidc":
@@ -122,7 +127,7 @@ def _describe(cluster: Cluster) -> dict[str, Any]:
 
 
 def _read_output(plugin: Exec, output: bytes) -> Credentials:
-    """No error quotes the output, which may have a secret."""
+    """Parse the ExecCredential that a plugin has printed. Errors do not quote the output, which may contain a secret."""
     decode = msgspec.json.decode if output.lstrip().startswith(b"{") else msgspec.yaml.decode
     try:
         response = decode(output, type=_ExecCredential)

@@ -1,4 +1,8 @@
-"""The clusters and users of kubeconfigs (client-go, tools/clientcmd/api/v1/types.go), and the merging of their files."""
+"""The data model of kubeconfig files: clusters, users and contexts (client-go, tools/clientcmd/api/v1/types.go).
+
+`Kubeconfig` merges several files as kubectl does for KUBECONFIG: the first definition of a name wins, and relative paths refer
+to the file that contains them. kubeconfig.py turns the cluster and user of a context into connection settings.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +31,7 @@ class Extension(Struct):
 
 
 class Cluster(Struct, rename="kebab"):
-    """The address of a server, and how it is recognised."""
+    """The address of an API server, and how its certificate is verified."""
 
     server: str = ""
     tls_server_name: str = ""
@@ -100,7 +104,7 @@ def read_pem(data: str, path: str) -> bytes:
 
 
 class _Loader(yaml.SafeLoader):
-    """Dates are text, as for kubectl."""
+    """A YAML loader that keeps dates as strings, as kubectl does."""
 
 
 _Loader.add_constructor("tag:yaml.org,2002:timestamp", lambda _, node: node.value)
@@ -112,33 +116,35 @@ class Kubeconfig:
 
     current_context: str = ""
     _entries: dict[tuple[str, str], tuple[Any, str]] = field(default_factory=dict)
-    """For a sort such as "user" and a name: the fields, and the folder of their file."""
+    """Maps a section, such as "user", and a name to the entry's fields and the folder of its file."""
 
     @property
     def contexts(self) -> list[str]:
         """The names of the contexts."""
-        return [name for sort, name in self._entries if sort == "context"]
+        return [name for section, name in self._entries if section == "context"]
 
     def merge(self, path: str) -> None:
-        """Add what a file has and no earlier one had."""
+        """Add the entries of a file, except those that an earlier file has defined."""
         document = yaml.load(read_small(path, BYTES_MAX), _Loader) or {}
         folder = os.path.dirname(os.path.abspath(path))
         self.current_context = self.current_context or str(document.get("current-context") or "")
-        for sort in ("context", "cluster", "user"):
-            for entry in document.get(f"{sort}s") or ():
-                self._entries.setdefault((sort, str(entry["name"])), (entry.get(sort) or {}, folder))
+        for section in ("context", "cluster", "user"):
+            for entry in document.get(f"{section}s") or ():
+                self._entries.setdefault((section, str(entry["name"])), (entry.get(section) or {}, folder))
 
     def resolve(self, context_name: str) -> tuple[Cluster, User]:
         """Return the cluster and the user of a context."""
         context, _ = self._entries["context", context_name]
         cluster = self._decode(Cluster, "cluster", str(context["cluster"]))
-        return cluster, self._decode(User, "user", str(context["user"])) if context.get("user") else User()
+        if not context.get("user"):
+            return cluster, User()
+        return cluster, self._decode(User, "user", str(context["user"]))
 
-    def _decode(self, struct: type[Entry], sort: str, name: str) -> Entry:
-        """Paths in an entry are relative to its own file."""
-        if (sort, name) not in self._entries:
-            raise ValueError(f"there is no {sort} {name}")
-        given, folder = self._entries[sort, name]
+    def _decode(self, struct: type[Entry], section: str, name: str) -> Entry:
+        """Validate and return an entry, with its paths resolved relative to its own file."""
+        if (section, name) not in self._entries:
+            raise ValueError(f"there is no {section} {name}")
+        given, folder = self._entries[section, name]
         fields = _drop_empty(given)
         for key in fields.keys() & PATHS:
             fields[key] = os.path.join(folder, str(fields[key]))
@@ -149,9 +155,9 @@ class Kubeconfig:
         try:
             return msgspec.convert(fields, struct)
         except msgspec.ValidationError as error:
-            raise ValueError(f"{sort} {name}: {error}") from None
+            raise ValueError(f"{section} {name}: {error}") from None
 
 
 def _drop_empty(fields: dict[str, Any]) -> dict[str, Any]:
-    """kubectl writes `env: null`, and Go does not tell an empty field from an absent one."""
+    """Drop empty fields: kubectl writes `env: null`, and Go does not distinguish an empty field from an absent one."""
     return {key: value for key, value in fields.items() if value}

@@ -1,4 +1,9 @@
-"""Finds out how to reach an API server, as kubectl does (client-go, tools/clientcmd)."""
+"""Turns a kubeconfig into the settings for a connection to an API server, as kubectl does (client-go, tools/clientcmd).
+
+`read_kubeconfig` finds the files and selects the context, or falls back to the service account inside a pod. It returns an
+`Access`, from which client.py gets the URL, headers, TLS context and proxy. A recording can outlast a token, so `Access`
+reloads the credentials when necessary. Any mistake in the files becomes a one-line error.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +34,7 @@ SERVICE_ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount"
 
 
 class Settings(NamedTuple):
-    """All that a connection needs. The credentials are in `headers` or `tls`; a server without TLS has none of the latter."""
+    """Everything that a connection needs. The credentials are in `headers` or `tls`, which is None for plain HTTP."""
 
     url: str
     headers: Sequence[tuple[str, str]]
@@ -41,7 +46,7 @@ class Settings(NamedTuple):
 
 
 class Access:
-    """A server by the name of its context. Its settings are loaded again when the credentials have expired or were rejected."""
+    """The access to one API server, named after its context. It reloads credentials that have expired or were rejected."""
 
     def __init__(self, name: str, source: str, load: Callable[[], Settings]) -> None:
         self.name = name
@@ -53,7 +58,7 @@ class Access:
         self.url = self._settings.url
 
     def settings(self, rejected: Settings | None = None) -> Settings:
-        """The present settings. Raises InvalidInput."""
+        """Return the current settings. Pass those that the server has `rejected` to reload them. Raises InvalidInput."""
         with self._lock, _reported(self._source):
             expires = self._settings.expires
             if self._settings is rejected or (expires is not None and expires <= datetime.now(UTC)):
@@ -62,15 +67,16 @@ class Access:
 
 
 def read_kubeconfig(path: str | None, context: str | None = None) -> Access:
-    """The server of a context; without one, of the current context. Raises InvalidInput.
+    """Return the access to the server of a context, by default the current one. Raises InvalidInput.
 
-    Without a path, the files are those of KUBECONFIG, or else ~/.kube/config. If there are none, a pod uses its service account.
+    Without a path, the files are those of KUBECONFIG, or else ~/.kube/config. If there are none, a pod uses its service
+    account.
     """
-    named = os.environ.get("KUBECONFIG") or os.path.expanduser("~/.kube/config")
-    paths = [path] if path else [each for each in named.split(os.pathsep) if os.path.exists(each)]
+    search_path = os.environ.get("KUBECONFIG") or os.path.expanduser("~/.kube/config")
+    paths = [path] if path else [candidate for candidate in search_path.split(os.pathsep) if os.path.exists(candidate)]
     if not paths:
         if context or not os.environ.get("KUBERNETES_SERVICE_HOST"):
-            raise InvalidInput(OPTION, None, f"there is no {named}: name a kubeconfig with {OPTION} or KUBECONFIG")
+            raise InvalidInput(OPTION, None, f"there is no {search_path}: name a kubeconfig with {OPTION} or KUBECONFIG")
         return Access(IN_CLUSTER, "the service account of this pod", _load_in_cluster)
     source = os.pathsep.join(paths)
     config = Kubeconfig()
@@ -114,7 +120,7 @@ def _load_settings(cluster: Cluster, user: User) -> Settings:
     tls = proxy_tls = None
     if urlsplit(url).scheme == "https":
         tls = create_tls()
-    if proxy and urlsplit(proxy).scheme == "https":  # Go meets a proxy with the settings for the server.
+    if proxy and urlsplit(proxy).scheme == "https":  # Go connects to a proxy with the server's TLS settings.
         proxy_tls = create_tls()
         proxy_tls.load_default_certs()
     return Settings(url, headers, tls, cluster.tls_server_name or None, proxy, proxy_tls, credentials.expires)
@@ -143,7 +149,7 @@ def _is_url(text: str, schemes: Sequence[str]) -> bool:
 
 @contextmanager
 def _reported(source: str) -> Iterator[None]:
-    """Turn all that a malformed kubeconfig causes into one line."""
+    """Convert any exception that a malformed kubeconfig causes into a one-line InvalidInput."""
     try:
         yield
         return

@@ -1,14 +1,18 @@
-"""Replaces what a server chooses freely by numbers: `<uid 2>`, `<suffix 1>`, `<ip 1>`, `<port 1>`, and versions such as v5.
+"""Replaces the nondeterministic values in an API server's responses by numbered placeholders.
 
-Each sort is numbered in the order in which a recording shows it, and objects in the order of their fields' names. Versions of
-objects are numbered by size. A list, a table and a bookmark show the version of a state: `v5+` has version 5, and not yet 6.
+UIDs, suffixes of generated names, cluster IPs and node ports differ in every run. To make recordings comparable, record.py
+writes them as `<uid 2>`, `<suffix 1>`, `<ip 1>` and `<port 1>`. Each kind is numbered in order of first appearance, and the
+fields of an object are visited in sorted order.
+
+Resource versions are numbered by rank: `v5` is the fifth lowest version of any object. A list, a table or a bookmark carries
+the version of a whole state of the store: `v5+` is a state that includes version 5, but not yet 6.
 """
 
 from __future__ import annotations
 
 import re
 from bisect import bisect_right
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from kubeproof.impl.apiserver.metadata import GENERATED
@@ -17,52 +21,56 @@ Object = dict[str, Any]
 
 UID = re.compile(r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 ASKED_UID = "00000000-"
-"""Uids that begin so are those of requests."""
+"""UIDs with this prefix come from requests, not from the server."""
 ADDRESS = re.compile(r"\d+\.\d+\.[1-9]\d*\.\d+")
-"""An address that a server may choose. It keeps the lower ones for those that are asked for."""
+"""A cluster IP that a server may allocate. It reserves the lower addresses for explicit requests."""
 NODE_PORT = re.compile(r"(?<=:)3\d{4}(?=/)")
 NODE_PORT_MAX = 32767
-"""Dry runs show ports above, always the same ones."""
+"""Dry runs return ports above this one, and always the same ones."""
 VOLUME = re.compile(rf"(kube-api-access-)([{GENERATED}]{{5}})")
 PREFIX_MAX = 58
 """The server shortens `generateName` to as many characters, and adds five of its own."""
 
 
 class Numbering:
-    """`answers` are all of the recording, in normal form. `asked` is the text of all requests: what it has stays."""
+    """Assigns the placeholders of one recording.
 
-    def __init__(self, answers: Sequence[Any], asked: str) -> None:
-        self._asked = asked
-        self._versions = sorted({version for answer in answers for version in _versions(answer)})
+    It takes all responses, in normal form, and the text of all requests. An address or port that occurs in a request was chosen
+    by the client, and is kept.
+    """
+
+    def __init__(self, responses: Sequence[Any], requests_text: str) -> None:
+        self._asked = requests_text
+        self._versions = sorted({version for response in responses for version in _versions(response)})
         self._numbers: dict[str, dict[str, str]] = {}
         self._names: dict[str, str] = {}
-        self._addresses = {each for answer in answers for each in _addresses(answer) if each not in asked}
+        self._addresses = {address for response in responses for address in _addresses(response) if address not in requests_text}
 
     def of(self, value: Any, *, is_state: bool = False) -> Any:
-        """An answer, or a part of it, with numbers. `is_state` says whether its version is that of a state."""
+        """Return a response, or a part of one, with placeholders. `is_state` says whether its version is that of a state."""
         if isinstance(value, dict):
             return self._object(value, is_state=is_state or _is_collection(value))
         if isinstance(value, list):
-            return [self.of(each) for each in value]
+            return [self.of(item) for item in value]
         return self._text(value) if isinstance(value, str) else value
 
     def _object(self, value: Object, *, is_state: bool) -> Object:
         if isinstance(metadata := value.get("metadata"), dict):
             self._note_name(metadata)
-        shown: Object = {}
+        result: Object = {}
         for name in sorted(value):
-            each = value[name]
-            if name == "metadata" and isinstance(each, dict):
-                shown[name] = self.of(each, is_state=is_state)
-            elif name == "resourceVersion" and isinstance(each, str):
-                shown[name] = self._version(each, is_state=is_state)
+            child = value[name]
+            if name == "metadata" and isinstance(child, dict):
+                result[name] = self.of(child, is_state=is_state)
+            elif name == "resourceVersion" and isinstance(child, str):
+                result[name] = self._version(child, is_state=is_state)
             elif name == "object" and value.get("type") == "BOOKMARK":
-                shown[name] = self.of(each, is_state=True)
-            elif name in ("nodePort", "healthCheckNodePort") and self._is_chosen_port(each):
-                shown[name] = self._number("port", str(each))
+                result[name] = self.of(child, is_state=True)
+            elif name in ("nodePort", "healthCheckNodePort") and self._is_chosen_port(child):
+                result[name] = self._number("port", str(child))
             else:
-                shown[name] = self.of(each)
-        return shown
+                result[name] = self.of(child)
+        return result
 
     def _is_chosen_port(self, value: Any) -> bool:
         return isinstance(value, int) and value <= NODE_PORT_MAX and str(value) not in self._asked
@@ -89,7 +97,7 @@ class Numbering:
         return UID.sub(lambda found: found[0] if found[0].startswith(ASKED_UID) else self._number("uid", found[0]), text)
 
     def _note_name(self, metadata: Object) -> None:
-        """Note a name that the server has made of `generateName`."""
+        """Assign a placeholder to the name, if the server has derived it from `generateName`."""
         prefix = str(metadata.get("generateName") or "")[:PREFIX_MAX]
         name = str(metadata.get("name") or "")
         if prefix and name not in self._names and re.fullmatch(f"{re.escape(prefix)}[{GENERATED}]{{5}}", name):
@@ -104,27 +112,33 @@ def _is_collection(value: Object) -> bool:
 
 
 def _parts(value: Any) -> Iterator[Object]:
-    """All objects in a value, the outer ones first. Those that show a state are left out."""
+    """Yield all JSON objects in a value, outermost first, except lists, tables and the objects of bookmarks."""
     if isinstance(value, dict):
         if not _is_collection(value):
             yield value
-        inner: Iterable[Any] = () if value.get("type") == "BOOKMARK" and "object" in value else value.values()
-    else:
-        inner = value if isinstance(value, list) else ()
-    for each in inner:
-        yield from _parts(each)
+        if value.get("type") == "BOOKMARK" and "object" in value:
+            return
+        for child in value.values():
+            yield from _parts(child)
+    elif isinstance(value, list):
+        for item in value:
+            yield from _parts(item)
 
 
 def _versions(value: Any) -> Iterator[int]:
-    """The versions of all objects."""
-    for each in _parts(value):
-        metadata = each.get("metadata")
+    """Yield the resource versions of all objects in a value."""
+    for part in _parts(value):
+        metadata = part.get("metadata")
         if isinstance(metadata, dict) and str(metadata.get("resourceVersion", "")).isdigit():
             yield int(metadata["resourceVersion"])
 
 
 def _addresses(value: Any) -> Iterator[str]:
-    """The addresses of all services that the server may have chosen."""
-    for each in _parts(value):
-        several = each["clusterIPs"] if isinstance(each.get("clusterIPs"), list) else ()
-        yield from (text for text in (each.get("clusterIP"), *several) if isinstance(text, str) and ADDRESS.fullmatch(text))
+    """Yield the cluster IPs of Services that the server may have allocated."""
+    for part in _parts(value):
+        candidates = [part.get("clusterIP")]
+        if isinstance(part.get("clusterIPs"), list):
+            candidates += part["clusterIPs"]
+        for text in candidates:
+            if isinstance(text, str) and ADDRESS.fullmatch(text):
+                yield text

@@ -1,6 +1,7 @@
 """Chooses a proxy by HTTPS_PROXY, HTTP_PROXY and NO_PROXY, as Go does (golang.org/x/net, http/httpproxy/proxy.go).
 
-urllib's rules differ: it prefers the names in lower case, knows no ranges of addresses, and sends loopback to the proxy.
+`kubeproof record` should reach an API server by the same route as kubectl. Python's urllib would not: it prefers the lower-case
+variables, does not support CIDR ranges, and sends loopback traffic to the proxy.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ def _read_variable(name: str, environment: Mapping[str, str]) -> str:
 
 
 def _matches(exception: str, host: str, port: str) -> bool:
-    """An exception is `*`, a range such as 10.0.0.0/8, or an address or a domain that may have a port."""
+    """Whether an entry of NO_PROXY matches: `*`, a range such as 10.0.0.0/8, or an address or domain with an optional port."""
     if exception == "*":
         return True
     address = _parse_address(host)

@@ -1,4 +1,11 @@
-"""Sends the requests of a story to a server, and writes its answers in the normal form of recordings."""
+"""Replays a request script against a real API server and records the responses, for `kubeproof record`.
+
+`kubeproof check` then compares the recording with the reference API server. For that, the responses are normalized, and values
+that differ between runs become placeholders (numbering.py).
+
+The server may be a cluster that is in use. So the script's namespace is replaced by a random name, writes that do not mention
+it are sent as dry runs, and everything that was created is deleted at the end (cleanup.py).
+"""
 
 from __future__ import annotations
 
@@ -22,13 +29,13 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.normal_form impo
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.references import NothingThere, filled
 
 EVERYDAY = str(Path(__file__).with_name("everyday.ndjson"))
-"""Requests whose answers do not depend on controllers."""
+"""The built-in request script. Its responses do not depend on controllers."""
 JSON = "application/json"
 LETTERS = "ghjkmnpqrstvwxyz"
-"""Uids have none of them, so a name of such letters is nowhere else in an answer."""
+"""The letters of the random namespace. No UID contains them, so the name does not occur in a response by accident."""
 FROM_CACHE = re.compile(r"[?&](watch=(1|true)|resourceVersion=0)\b")
 FOR_ADMISSION = re.compile(r"/(resourcequotas|limitranges|priorityclasses|storageclasses|serviceaccounts)\b")
-"""What servers read from a cache when they admit objects."""
+"""The resources that admission plugins read from an informer cache."""
 CATCH_UP_S = 0.3
 """The time that such a cache may be behind."""
 
@@ -41,28 +48,29 @@ class Recorded(NamedTuple):
 
 
 def record(kubeconfig: str, path: str, out: str, context: str | None = None) -> Recorded:
-    """Write the answers of the server that a kubeconfig names to the file `out`. Raises InvalidInput."""
-    story = read_story(path)
+    """Send the script at `path` to a kubeconfig's server, and write the responses to `out`. Raises InvalidInput."""
+    script = read_story(path)
     access = read_kubeconfig(kubeconfig, context)
-    name = "".join(SystemRandom().choices(LETTERS, k=len(story.namespace)))  # as long, for what depends on lengths
+    # The name has the same length as the script's, because some responses depend on lengths.
+    name = "".join(SystemRandom().choices(LETTERS, k=len(script.namespace)))
     try:
         with ended_by_signals(), open_output(out) as file:
-            player = Player(access, story.namespace, name)
+            player = Player(access, script.namespace, name)
             try:
                 version = player.client.send("GET", "/version", {"Accept": JSON}).body
-                for line in story.lines:
+                for line in script.lines:
                     player.play(path, line)
-                file.write(_recording(story, version, player))
+                file.write(_recording(script, version, player))
             finally:
                 with uninterrupted():
                     player.end()
     except CannotBeWritten as problem:
         raise InvalidInput("--out", None, str(problem)) from None
-    return Recorded(access.url, len(story.lines))
+    return Recorded(access.url, len(script.lines))
 
 
 class Player:
-    """Sends requests with `name` in the place of the story's namespace. Answers have the story's."""
+    """Sends requests with `name` substituted for the script's namespace, and reverses that in the responses."""
 
     def __init__(self, access: Access, namespace: str, name: str) -> None:
         self.client = Client(access, lambda text: text.replace(name, namespace))
@@ -81,7 +89,7 @@ class Player:
             self.answers[line.step.i] = Answer(200, self._watches.pop(line.step.close).end())
             return
         try:
-            bodies = {number: answer.body for number, answer in self.answers.items()}
+            bodies = {number: response.body for number, response in self.answers.items()}
             request = filled([line.step.path, line.step.headers, line.step.body], bodies)
         except NothingThere as problem:
             raise InvalidInput(path, line.number, f"cannot be recorded: {problem}") from None
@@ -97,10 +105,15 @@ class Player:
 
     def _send(self, line: Line, path: str, headers: dict[str, str], body: Any) -> Answer:
         method = line.step.method
-        text = "" if body is None else body if isinstance(body, str) else json.dumps(body)
+        if body is None:
+            text = ""
+        elif isinstance(body, str):
+            text = body
+        else:
+            text = json.dumps(body)
         headers = {"Accept": JSON} | ({"Content-Type": JSON} if text else {}) | headers
         if method not in ("GET", "HEAD") and self._namespace not in f"{path} {text}":
-            path += f"{'&' if '?' in path else '?'}dryRun=All"  # it is about an object of somebody else
+            path += f"{'&' if '?' in path else '?'}dryRun=All"  # the object does not belong to this recording
         if FROM_CACHE.search(path):
             time.sleep(CATCH_UP_S)
         path = path.replace(self._namespace, self._name)
@@ -108,28 +121,28 @@ class Player:
         if line.step.open_:
             watch = self._watches[line.step.open_] = self.client.watch(path, headers)
             return Answer(watch.code)
-        answer = self.client.send(method, path, headers, text.encode() if text else None)
-        self._note_created(method, path, answer)
+        response = self.client.send(method, path, headers, text.encode() if text else None)
+        self._note_created(method, path, response)
         if method not in ("GET", "HEAD") and FOR_ADMISSION.search(path):
             time.sleep(CATCH_UP_S)
-        return answer
+        return response
 
-    def _note_created(self, method: str, path: str, answer: Answer) -> None:
-        metadata = answer.body.get("metadata") if isinstance(answer.body, dict) else None
-        if answer.code == 201 and isinstance(metadata, dict) and metadata.get("uid"):
+    def _note_created(self, method: str, path: str, response: Answer) -> None:
+        metadata = response.body.get("metadata") if isinstance(response.body, dict) else None
+        if response.code == 201 and isinstance(metadata, dict) and metadata.get("uid"):
             name = f"/{quote(metadata['name'].replace(self._namespace, self._name))}" if method == "POST" else ""
             self._cleanup.note(path.partition("?")[0].rstrip("/") + name, metadata["uid"])
 
 
-def _recording(story: Story, version: Any, player: Player) -> bytes:
-    """The recording of all answers."""
-    answers = [normal_form(player.answers[line.step.i].body) for line in story.lines]
-    numbering = Numbering(answers, "\n".join(json.dumps(line.shown) for line in story.lines))
+def _recording(script: Story, version: Any, player: Player) -> bytes:
+    """Return the NDJSON of the recording: a header, then each request with its normalized response."""
+    responses = [normal_form(player.answers[line.step.i].body) for line in script.lines]
+    numbering = Numbering(responses, "\n".join(json.dumps(line.shown) for line in script.lines))
     kubernetes = version.get("gitVersion", "") if isinstance(version, dict) else ""
-    lines: list[dict[str, Any]] = [story.header | {"kubernetes": kubernetes, "requests": len(answers)}]
-    for line, answer in zip(story.lines, answers, strict=True):
+    lines: list[dict[str, Any]] = [script.header | {"kubernetes": kubernetes, "requests": len(responses)}]
+    for line, response in zip(script.lines, responses, strict=True):
         code, body, warnings = player.answers[line.step.i]
         message = body.get("message") if isinstance(body, dict) and body.get("kind") == "Status" else None
-        people = {name: text for name, text in (("message", message), ("warnings", warnings)) if text}
-        lines.append(line.shown | {"code": code, "answer": numbering.of(answer)} | people)
+        messages = {name: text for name, text in (("message", message), ("warnings", warnings)) if text}
+        lines.append(line.shown | {"code": code, "answer": numbering.of(response)} | messages)
     return "".join(json.dumps(line, ensure_ascii=False, separators=(",", ":")) + "\n" for line in lines).encode()

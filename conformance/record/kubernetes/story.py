@@ -1,4 +1,9 @@
-"""A recording whose requests are sent again."""
+"""Reads a request script: the API requests that record.py sends to a real server.
+
+A script has the same NDJSON format as a recording of an API server (`kubernetes-answers`), and any responses in it are ignored.
+So a recording of one server can be repeated on another, unless it restarts the server or compacts its store, which a client
+cannot do.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +41,7 @@ class Step(Struct):
 
 
 class Line(NamedTuple):
-    """`shown` are the fields of the line that do not come from the server."""
+    """A line of a script. `shown` has the fields that do not come from the server, which the new recording copies."""
 
     number: int
     step: Step
@@ -44,7 +49,7 @@ class Line(NamedTuple):
 
 
 class Story(NamedTuple):
-    """`header` is the first line. Names begin with that of the namespace, so that another one makes other names."""
+    """A script with its first line, `header`. Names start with the namespace's, so replacing it renames them, too."""
 
     namespace: str
     header: dict[str, Any]
@@ -60,7 +65,7 @@ def read_story(path: str) -> Story:
     for block in blocks:
         decoder = LineDecoder[dict[str, Any]](path, dict[str, Any], number + 1 + len(lines))
         for first, objects in decoder.decode(block):
-            lines += [_line(path, line, each) for line, each in enumerate(objects, first) if each is not None]
+            lines += [_line(path, line, fields) for line, fields in enumerate(objects, first) if fields is not None]
     return Story(header.namespace, msgspec.json.decode(text), lines)
 
 
@@ -74,4 +79,4 @@ def _line(path: str, number: int, value: dict[str, Any]) -> Line:
         raise InvalidInput(path, number, str(error)) from None
     if not step.method and not step.close:
         raise InvalidInput(path, number, "expected method or close")
-    return Line(number, step, {name: each for name, each in value.items() if name not in ANSWERS})
+    return Line(number, step, {name: content for name, content in value.items() if name not in ANSWERS})

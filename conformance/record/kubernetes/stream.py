@@ -1,4 +1,9 @@
-"""One resource at one API server, followed as client-go's reflector does: a list in pages, then watches from its version on."""
+"""Lists and watches one resource at one API server, like client-go's Reflector, and logs all that it receives.
+
+watches.py runs one `Stream` for each resource and server. A stream lists in pages, watches from the list's resource version,
+reconnects with backoff, and lists again after 410 Gone. It writes LIST, WATCH, EVENT and CLOSE lines, so that `kubeproof check`
+knows both the objects and where the trace has gaps. By default, objects are reduced to the fields that the checks need.
+"""
 
 from __future__ import annotations
 
@@ -25,10 +30,11 @@ NOT_FOUND = 404
 GONE = 410
 ACCEPT = {"Accept": "application/json"}
 PAGE = 500
-"""The objects that are asked for at a time, as by kubectl."""
+"""The number of objects in a page of a list, as in kubectl."""
 LINE_BYTES = 1 << 20
-"""The items of a list go on in another line from this size on: servers may ignore the limit, and `check` reads lines of 8 MiB."""
-FIRST_WAIT_S, LONGEST_WAIT_S = 0.25, 4.0
+"""Beyond this size, a page continues on a new line: servers may ignore `limit`, and `check` reads lines of up to 8 MiB."""
+FIRST_WAIT_S = 0.25
+LONGEST_WAIT_S = 4.0
 """The time between attempts doubles. It stays short, since the first seconds after a failover matter most."""
 TOO_LARGE = "Too large resource version"
 """What a server says whose store was restored to an earlier revision."""
@@ -67,7 +73,8 @@ class Rejected(Exception):
     """A server has responded with an error, and may have asked the client to wait."""
 
     def __init__(self, status: _Status) -> None:
-        super().__init__(f"status {status.code}{': ' * bool(status.message)}{status.message[:500]}")
+        detail = f": {status.message[:500]}" if status.message else ""
+        super().__init__(f"status {status.code}{detail}")
         self.code = status.code
         self.wait_s = (status.details or _Details()).retry_after_seconds
 
@@ -87,7 +94,10 @@ def require_success(response: BaseHTTPResponse) -> None:
 
 
 class Stream:
-    """`problem` is why its last attempt has failed, and `verb` what it tried. It `has_listed` once a whole list is written."""
+    """The list-and-watch loop of one resource.
+
+    `verb` is what it tried last, and `problem` why that failed. `has_listed` is set once a complete list is written.
+    """
 
     def __init__(self, client: Client, path: str, write: Write, *, all_fields: bool) -> None:
         self.problem: Rejected | InvalidInput | None = None
@@ -165,8 +175,8 @@ class Stream:
         self.problem = None
         for items in lines:
             self._pages += 1
-            place = {"page": self._pages, "more": bool(self._continue) or items is not lines[-1]}
-            self._write("LIST", {"t0": self._begun, "resourceVersion": version, **place, **self._marks, "items": items})
+            position = {"page": self._pages, "more": bool(self._continue) or items is not lines[-1]}
+            self._write("LIST", {"t0": self._begun, "resourceVersion": version, **position, **self._marks, "items": items})
         if not self._continue:
             self._version = version
             self.has_listed = True
@@ -192,7 +202,7 @@ class Stream:
     def _take(self, line: bytes) -> None:
         try:
             event = msgspec.json.decode(line, type=_Event)
-        except msgspec.ValidationError:  # it is whole, so the next watch would get it again
+        except msgspec.ValidationError:  # The line is complete, so a new watch would deliver it again. List instead.
             self._version = ""
             raise
         if event.type == "ERROR":
@@ -200,7 +210,8 @@ class Stream:
             shown = {"kind": "Status", "code": status.code, "message": status.message[:500]}
             self._write("EVENT", {"watch": self._watches, "type": event.type, "object": shown})
             raise Rejected(status)
-        before, self._version = self._version, ""  # as above, if the event has no version
+        before = self._version
+        self._version = ""  # If the event has no valid version, this forces a new list, as above.
         metadata = event.object.get("metadata")
         self._version = _checked(metadata.get("resourceVersion") if isinstance(metadata, dict) else None)
         self._write("EVENT", {"watch": self._watches, "type": event.type, **self._marks, "object": self._kept(event.object)})
@@ -222,5 +233,5 @@ def _checked(version: Any) -> str:
 
 
 def now() -> str:
-    """The present time, as Kubernetes writes it."""
+    """Return the current time in Kubernetes' format."""
     return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")

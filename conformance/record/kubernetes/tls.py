@@ -1,4 +1,9 @@
-"""Makes contexts for TLS from certificates and keys that are in memory."""
+"""Builds the TLS context for a connection to an API server, from the certificates and keys of a kubeconfig.
+
+These often exist only in memory, as `client-key-data` or an exec plugin's output, but Python's ssl module loads keys only from
+files. They are passed through anonymous files, so that no private key is ever left on disk. Verification is configured to
+accept the certificates that kubectl accepts.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from kubeproof.conformance.record.kubernetes.entries import Cluster
 
 
 class _SharedContext(ssl.SSLContext):
-    """The threads of all streams connect with it at once."""
+    """A context that the threads of all streams can use concurrently."""
 
     def set_alpn_protocols(self, _protocols: Iterable[str]) -> None:
         """Do nothing. urllib3 calls this for each connection, and OpenSSL would free a list that another thread is reading."""

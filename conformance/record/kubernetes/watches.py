@@ -1,4 +1,11 @@
-"""Records what every API server of a running cluster shows: lists and watches. It only reads."""
+"""Records the lists and watch events of a running cluster, from each of its API servers. It only reads.
+
+The result is a folder with one NDJSON file for each server, which `kubeproof check` verifies like the cluster's other logs. It
+needs only a kubeconfig, with a context for each API server, and no access to audit logs.
+
+This module checks that the contexts belong to one cluster, runs a thread for each resource and server (stream.py), and reports
+missing permissions and incomplete streams.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +43,7 @@ PATHS = {
     "statefulsets": "/apis/apps/v1/statefulsets",
     "endpointslices": "/apis/discovery.k8s.io/v1/endpointslices",
 }
-"""Without Secrets and ConfigMaps."""
+"""The recorded resources. Secrets and ConfigMaps are deliberately not among them."""
 ENDING_S = 5.0
 """The streams get this time to end. One that still waits for a response is left behind."""
 DENIALS_S = 1.0
@@ -57,7 +64,7 @@ def record(
     kubeconfig: str | None, out: str, seconds: float | None, contexts: Sequence[str] = (), *, all_fields: bool = False
 ) -> Recorded:
     """Record until a signal, or for some seconds, into a folder with a file for each server. Raises InvalidInput."""
-    servers = [read_kubeconfig(kubeconfig, each) for each in dict.fromkeys(contexts)] or [read_kubeconfig(kubeconfig)]
+    servers = [read_kubeconfig(kubeconfig, context) for context in dict.fromkeys(contexts)] or [read_kubeconfig(kubeconfig)]
     _require_one_cluster(servers)
     try:
         Path(out).mkdir(parents=True, exist_ok=True)
@@ -72,15 +79,18 @@ def record(
             }
             for access, log in zip(servers, logs, strict=True)
         }
-        _run([stream for each in streams.values() for stream in each.values()], seconds)
-    for access, each in streams.items():
-        _require_rights(access, each)
-    gaps = tuple(gap for access, each in streams.items() if (gap := _gap(access, each)))
+        _run([stream for by_resource in streams.values() for stream in by_resource.values()], seconds)
+    for access, by_resource in streams.items():
+        _require_rights(access, by_resource)
+    gaps = tuple(gap for access, by_resource in streams.items() if (gap := _gap(access, by_resource)))
     return Recorded(tuple(access.name for access in servers), sum(log.lines for log in logs), gaps)
 
 
 def _require_one_cluster(servers: Sequence[Access]) -> None:
-    """Clusters may share an authority and an address, but each has its own uid of kube-system."""
+    """Raise InvalidInput unless all servers respond and belong to one cluster.
+
+    Different clusters may share a CA and an address, so this compares the UID of the namespace kube-system.
+    """
     first, *others = servers
     if not others:
         _get(first, "/version")
@@ -95,24 +105,24 @@ def _require_one_cluster(servers: Sequence[Access]) -> None:
 def _get(access: Access, path: str) -> str:
     """Get an object before the recording begins, and return its uid if it has one."""
     with closing(Client(access)) as client:
-        for left in reversed(range(ATTEMPTS)):
+        for attempts_left in reversed(range(ATTEMPTS)):
             try:
                 with client.request("GET", path, ACCEPT) as response:
                     require_success(response)
                     return decode_document(response.read()).metadata.uid
             except Rejected as rejected:
                 problem = rejected
-            if problem.code not in BUSY or not left:
+            if problem.code not in BUSY or not attempts_left:
                 break
             time.sleep(min(max(problem.wait_s, 1), 60))
     raise InvalidInput(access.url, None, f"expected an API server that responds to GET {path}, got {problem}")
 
 
 def _names(servers: Sequence[Access]) -> Iterator[str]:
-    """Names for files and streams. The contexts of EKS have colons and slashes."""
+    """Yield a unique name for each server that is safe in a file name. The contexts of EKS have colons and slashes."""
     taken: set[str] = set()
     for access in servers:
-        name = "".join(each if each.isalnum() or each in "-." else "_" for each in access.name)[-100:]
+        name = "".join(character if character.isalnum() or character in "-." else "_" for character in access.name)[-100:]
         while name.lower() in taken:
             name += "_"
         taken.add(name.lower())
