@@ -29,7 +29,7 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, E
 
 
 def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
-    """A quorum has voted for the node. Raises Premature."""
+    """Raise Premature unless a quorum has voted for the node."""
     options = memberships.list_for_election(cluster, node)
     has_messages = RECEIVED_VOTES in cluster.hooks
     if not options or not (has_messages or Vote in cluster.hooks):
@@ -43,13 +43,13 @@ def require_votes(cluster: FactCluster, node: FactServer, term: int) -> None:
     voters = {*votes}
     if _counts_own_vote(cluster, node, term, options):
         voters.add(node.id)
-    if any(is_quorum(voters, each) for each in options):
+    if any(is_quorum(voters, members) for members in options):
         return
     if not has_messages:
         unsure = {
             other.id for other in cluster.nodes.values() if cast[other.id] is None and _may_have_voted(cluster, other, term)
         }
-        if any(is_quorum(voters | unsure, each) for each in options):
+        if any(is_quorum(voters | unsure, members) for members in options):
             cluster.assumptions += 1
             return
 

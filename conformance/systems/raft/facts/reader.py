@@ -1,4 +1,9 @@
-"""Reads facts from between the other lines of a log."""
+"""Decodes the lines of a `raft-facts` trace from a log file, and skips whatever else the program has logged.
+
+Most kinds of fact are optional, and the checker must know in advance which ones to expect. So the reader looks ahead, and
+records in `hooks` which kinds occur. An undecodable fact is reported only after all facts before it have been consumed, so that
+it cannot hide an earlier violation.
+"""
 
 from __future__ import annotations
 
@@ -14,11 +19,11 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.raft.facts.lines import Fact, Receive, Send, Version
 
 LOOK_AHEAD = 10_000
-"""So many facts at the beginning of a file show which of the optional hooks are connected."""
+"""How many facts at the start of a file are read to find out which of the optional hooks are connected."""
 
 
 class FactReader(LineDecoder[Fact]):
-    """One file's facts with their lines. `hooks` has the kinds of fact, and of message, that the first of them show."""
+    """The reader of one file. `facts` yields line numbers and facts; `hooks` has the kinds of fact and message seen early on."""
 
     def __init__(self, path: str, blocks: Iterator[bytes], limits: Limits) -> None:
         super().__init__(path, Fact)
@@ -49,7 +54,10 @@ class FactReader(LineDecoder[Fact]):
         yield from ()
 
     def _decode_whole(self, block: bytes, count: int) -> list[Fact | None] | None:
-        """The lines were unwrapped, so that each is blank or begins an object, and as many objects as lines are one a line."""
+        """Decode a block in one call, or return None if it has to be decoded line by line.
+
+        After unwrapping, each line is blank or starts an object. So `count` objects on `count` lines means one on each line.
+        """
         if block.startswith(b"\n") or b"\n\n" in block:
             return None
         try:

@@ -1,4 +1,7 @@
-"""Facts as sentences."""
+"""Describes a line of a `raft-facts` trace in English, for violation messages and reports.
+
+For example, `{"node":1,"fact":"apply","index":7}` becomes "node 1 applies entry 7".
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ from kubeproof.conformance.systems.raft.trace.node import shown
 
 
 def fact_sentence(fact: lines.Fact, *, has_run: bool) -> str:
-    """Who does what. `has_run` says whether the node has started before."""
+    """Return the sentence for a fact. `has_run` says whether the node has started before."""
     if isinstance(fact, lines.Start):
         last = fact.base + len(fact.entries or ())
         vote = with_vote(lines.voted_for(fact.vote))

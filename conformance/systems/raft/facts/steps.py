@@ -1,4 +1,12 @@
-"""What each fact demands, and what it changes. A step that raises Premature has changed nothing that matters."""
+"""The core of the `raft-facts` checker: a handler for each kind of fact (start, vote, commit, apply, and so on).
+
+A fact is a line about one state change of one node. Its handler checks that Raft allows the change, and then updates the
+`FactCluster`. `order` calls the handlers through the table `STEPS`. A handler may raise:
+
+- `Violation`, if the library has broken a rule of Raft;
+- `CannotBeJudged`, if the trace is at fault, for example because a hook is missing;
+- `Premature`, if another node's fact must be read first. Nothing that matters has changed then, so the fact can be retried.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +24,7 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, E
 
 
 def take(cluster: FactCluster, fact: lines.Fact) -> None:
-    """Judge a fact. Raises Violation, CannotBeJudged or Premature."""
+    """Check one fact and apply it. Raises Violation, CannotBeJudged or Premature."""
     if isinstance(fact, lines.Start):
         _start(cluster, fact)
         return
@@ -34,6 +42,7 @@ def take(cluster: FactCluster, fact: lines.Fact) -> None:
 
 
 def _start(cluster: FactCluster, fact: lines.Start) -> None:
+    """Check that a node starts with everything that it had stored, and with no more committed than a quorum has."""
     name = str(fact.node)
     if not name:
         raise CannotBeJudged("node: expected an id, got none")
@@ -51,39 +60,47 @@ def _start(cluster: FactCluster, fact: lines.Start) -> None:
     members = membership(fact.voters, fact.outgoing)
     memberships.require_kept(cluster, node, log, members)
     logs.note_held(node, log, fact.term)
-    known = max(fact.commit, fact.base)
+    known_committed = max(fact.commit, fact.base)
     if fact.applied > log.last:
         quorums.require_applicable(cluster, node, fact.applied)
     else:
-        known = max(known, fact.applied)
-    if known > cluster.committed.last and not is_first:
-        quorums.require_chosen(cluster, node, log.at(known))
+        known_committed = max(known_committed, fact.applied)
+    if known_committed > cluster.committed.last and not is_first:
+        quorums.require_chosen(cluster, node, log.at(known_committed))
     if not is_first and not log.has_prefix(node.log):
         logs.store(cluster, node, log)
         logs.forget_lost(cluster, node)
     if is_first:
         node.first_members = members
     cluster.show_membership(node, members)
-    _begin(cluster, node, fact, log, known)
+    _begin(cluster, node, fact, log, known_committed)
     if is_first and not cluster.reigns:
         cluster.expected = dict.fromkeys(node.members.voters, cluster.line) | cluster.expected
 
 
 def _stored_vote(node: FactServer, fact: lines.Start) -> str:
-    if fact.vote == lines.UNNAMED:
-        return node.vote if fact.term == node.term else node.durable.vote if fact.term == node.durable.term else ""
-    return lines.voted_for(fact.vote)
+    """Return the vote with which a node starts. If the fact cannot name the candidate, take it from earlier facts."""
+    if fact.vote != lines.UNNAMED:
+        return lines.voted_for(fact.vote)
+    if fact.term == node.term:
+        return node.vote
+    if fact.term == node.durable.term:
+        return node.durable.vote
+    return ""
 
 
 def _stored_log(cluster: FactCluster, node: FactServer, fact: lines.Start, *, is_first: bool) -> Log:
     if not fact.base:
         base = cluster.empty
+    elif is_first:
+        base = logs.first_snapshot(cluster, node, fact.base, fact.base_term)
     else:
-        base = (logs.first_snapshot if is_first else logs.committed_log)(cluster, node, fact.base, fact.base_term)
+        base = logs.committed_log(cluster, node, fact.base, fact.base_term)
     return logs.extended(cluster, node, base, fact.entries or (), None)
 
 
-def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, known: int) -> None:
+def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, known_committed: int) -> None:
+    """Set the node's state to what it has read from its storage."""
     line = cluster.line
     vote = _stored_vote(node, fact)
     if fact.vote == lines.UNNAMED and not vote:
@@ -91,7 +108,9 @@ def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, 
     cluster.nodes[node.id] = cluster.running[fact.node] = node
     cluster.highest_term = max(cluster.highest_term, fact.term)
     node.begin(log, 0)
-    node.term, node.vote, node.base = fact.term, vote, fact.base
+    node.term = fact.term
+    node.vote = vote
+    node.base = fact.base
     node.passed = range(0)
     node.stored_write = -1
     node.unstored.clear()
@@ -100,8 +119,8 @@ def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, 
     node.applied = max(fact.applied, fact.base)
     node.voters, node.outgoing = membership(fact.voters, fact.outgoing)
     logs.update_members(cluster, node)
-    if known:
-        cluster.commit(node, known, cluster.highest_term)
+    if known_committed:
+        cluster.commit(node, known_committed, cluster.highest_term)
     node.commit = fact.commit
     node.commit_line = line
     node.durable.restart(fact.term, vote, [log], line)
@@ -112,7 +131,7 @@ def _begin(cluster: FactCluster, node: FactServer, fact: lines.Start, log: Log, 
 
 def _crash(cluster: FactCluster, node: FactServer, _fact: lines.Crash) -> None:
     node.up = False
-    cluster.running = {name: each for name, each in cluster.running.items() if each is not node}
+    cluster.running = {name: other for name, other in cluster.running.items() if other is not node}
 
 
 def _panic(_cluster: FactCluster, node: FactServer, fact: lines.Panic) -> None:
@@ -155,6 +174,7 @@ def _write(cluster: FactCluster, node: FactServer, fact: lines.Term | lines.Vote
 
 
 def _store_votes(cluster: FactCluster, node: FactServer, through: int | None, *stored: Evidence) -> None:
+    """Make the pending terms and votes durable: those up to the batch `through`, or all."""
     while node.unstored and (through is None or node.unstored[0][0] <= through):
         _, term, vote, written = node.unstored.popleft()
         node.durable.keep_vote(term, vote, written, *stored)
@@ -184,7 +204,7 @@ def _stored(cluster: FactCluster, node: FactServer, fact: lines.Stored) -> None:
 
 
 def _role(cluster: FactCluster, node: FactServer, fact: lines.Role) -> None:
-    """A listener may print a role early or late, so only a leader's changes the term."""
+    """Check a change of role. A listener may print a role early or late, so only the role of leader changes the term."""
     term = node.term if fact.term is None else fact.term
     if fact.role != "leader":
         if term >= node.term:
@@ -224,8 +244,10 @@ def _commit(cluster: FactCluster, node: FactServer, fact: lines.Commit) -> None:
         raise damage.gap(node, index)
     term = cluster.highest_term
     committed = cluster.committed
-    if index <= committed.last and node.log.segment is committed.segment and not node.matched:  # most commits are such
-        node.commit, node.commit_line = index, cluster.line
+    # The fast path, which most commits take: the node catches up with what is already known to be committed.
+    if index <= committed.last and node.log.segment is committed.segment and not node.matched:
+        node.commit = index
+        node.commit_line = cluster.line
         return
     if index > committed.last:
         if node.role != "StateLeader":
@@ -253,7 +275,8 @@ def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
     segment = log.segment
     if index < segment.start or fact.term != segment.term or not segment.fits(index, fact.data):
         segment = safety.require_own_entry(node, index, fact.term, fact.data, node.last_append()).segment
-    node.applied, node.applied_line = index, cluster.line
+    node.applied = index
+    node.applied_line = cluster.line
     # A node that applies its log once more may have a later membership already.
     if index in segment.changes and index > node.changed_through and Log(segment, index) not in cluster.declared:
         node.changed_through = index
@@ -262,17 +285,17 @@ def _apply(cluster: FactCluster, node: FactServer, fact: lines.Apply) -> None:
 
 
 def _apply_unwritten(cluster: FactCluster, node: FactServer, fact: lines.Apply, log: Log) -> None:
-    """The entry still waits in the queue of the node's storage, so it is judged by the log of the nodes that have stored it."""
-    own = node.log, node.commit
+    """Check an entry that is applied while still queued for the node's storage, against the log of those that stored it."""
+    saved = node.log, node.commit
     node.log = log
     try:
         _apply(cluster, node, fact)
     finally:
-        node.log, node.commit = own
+        node.log, node.commit = saved
 
 
 def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> None:
-    """Without a hook for the commit index, to apply an entry is to commit it."""
+    """Check an entry that is applied above the node's commit index. Without a hook for commits, this counts as its commit."""
     if index > node.log.last:
         raise damage.gap(node, index)
     term = cluster.highest_term
@@ -299,7 +322,7 @@ def _apply_beyond_commit(cluster: FactCluster, node: FactServer, index: int) -> 
 
 
 def as_in_a_run(message: lines.Message) -> Message:
-    """The message with its ids as text."""
+    """Convert a fact's message into the type that Runs use, with strings as ids."""
     return Message(
         type=cast(MessageType, message.type),
         from_=str(message.from_),

@@ -1,4 +1,10 @@
-"""etcd-io/raft's datadriven suites (interaction, confchange, quorum), run against the reference implementation."""
+"""Runs the test files of etcd-io/raft against the reference implementation (`kubeproof interaction`).
+
+These "datadriven" files list commands with their exact expected output, so passing them shows that impl/raft behaves like the
+original. `runner` is the entry point, and `datadriven` parses a file. There are three suites: `quorum_suite`,
+`confchange_suite`, and the interaction suite in `commands`, which drives the cluster of `environment` and prints through
+`describe` and `output`.
+"""
 
 from kubeproof.conformance.systems.raft.interaction.runner import Violation, rewrite_file, run_file
 

@@ -1,4 +1,9 @@
-"""The interaction suite: runs each command of its files as calls to the environment."""
+"""The commands of etcd-io/raft's interaction tests, such as `add-nodes`, `campaign` and `stabilize`.
+
+`kubeproof interaction` runs these tests against impl/raft. Each command is a function in `COMMANDS` that parses the arguments
+of a directive (one command in a test file) and calls the test cluster, `Environment`. A `CommandError` becomes part of the
+output, as in etcd's harness, whereas `BadDirective` makes the file invalid.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +49,7 @@ class InteractionSuite:
         self._environment = Environment(limits)
 
     def handle(self, directive: Directive) -> str:
-        """The output of a command including its error, or `ok` if there is none."""
+        """Run a command. Return its output including any error, or `ok` if it prints nothing."""
         output = self._environment.output
         output.take()
         self._environment.check_limits()
@@ -84,7 +89,7 @@ def _two_ids(directive: Directive) -> tuple[int, int]:
 
 
 def _breakpoint(_: Environment, __: Directive) -> None:
-    """Does nothing; a place for a debugger."""
+    """Do nothing. The command exists so that a debugger can stop here."""
 
 
 def _add_nodes(environment: Environment, directive: Directive) -> None:
@@ -104,7 +109,7 @@ def _add_nodes(environment: Environment, directive: Directive) -> None:
 
 
 def _snapshot_option(snapshot: Snapshot, key: str, value: str) -> Snapshot:
-    """The snapshot with one option changed. Unknown options are ignored, as in etcd's harness."""
+    """Return the snapshot with one option changed. Unknown options are ignored, as in etcd's harness."""
     members = snapshot.conf_state
     match key:
         case "voters":
@@ -179,7 +184,8 @@ def _deliver_msgs(environment: Environment, directive: Directive) -> None:
                     _add_recipient(recipients, value, drop=True)
                 case "type":
                     kind = _message_type(value)
-    if not sum([environment.deliver(node, kind, drop=drop) for node, drop in recipients.items()]):
+    counts = [environment.deliver(node, kind, drop=drop) for node, drop in recipients.items()]
+    if not any(counts):
         environment.output.write("no messages\n")
 
 
@@ -212,7 +218,7 @@ def _set_level(environment: Environment, name: str) -> None:
 
 
 def _process(title: str, work: Callable[[Environment, Node], None]) -> Callable[[Environment, Directive], None]:
-    """A command that does one piece of work for each given node, with headers if there are several nodes."""
+    """Return a command that does one piece of work for each given node, with headers if there are several nodes."""
 
     def command(environment: Environment, directive: Directive) -> None:
         nodes = _nodes(environment, directive)

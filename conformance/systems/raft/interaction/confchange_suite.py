@@ -1,4 +1,8 @@
-"""etcd-io/raft's confchange suite: membership changes on an empty tracker, without Raft nodes."""
+"""Runs the commands of etcd-io/raft's confchange tests against impl/raft, for `kubeproof interaction`.
+
+These tests cover membership changes alone, without Raft nodes. A file starts with an empty progress tracker, applies `simple`,
+`enter-joint` and `leave-joint` to it, and states the configuration that each must print.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +26,7 @@ class ConfChangeSuite:
         self._last_index = 0
 
     def handle(self, directive: Directive) -> str:
-        """The new configuration and progress, or the error."""
+        """Apply a change, and return the new configuration and progress, or the error."""
         changer = Changer(self._tracker, self._last_index)
         self._last_index += 1
         try:

@@ -1,4 +1,4 @@
-"""Files in the datadriven format: directives with arguments, input and expected output.
+"""A parser for "datadriven" test files, which list directives: commands with arguments, input and expected output.
 
 The format is that of github.com/cockroachdb/datadriven, which is used by etcd-io/raft's suites:
 
@@ -66,11 +66,11 @@ class Directive:
     end: int
 
     def positional(self) -> list[str]:
-        """The arguments without a value."""
+        """Return the arguments that have no value."""
         return [argument.key for argument in self.arguments if not argument.values]
 
     def value(self, key: str) -> str:
-        """The single value of the first argument called `key`."""
+        """Return the single value of the first argument called `key`."""
         for argument in self.arguments:
             if argument.key == key:
                 if len(argument.values) != 1:
@@ -80,7 +80,7 @@ class Directive:
 
 
 def parse(text: str) -> list[Directive]:
-    """All directives of a file. Raises MalformedFile if it is not in the format."""
+    """Return all directives of a file. Raises MalformedFile if it is not in the format."""
     return _Reader(text).directives()
 
 
@@ -111,7 +111,7 @@ def parse_line(line: str) -> tuple[str, tuple[Argument, ...]]:
 
 
 def _parse_values(line: str, at: int) -> tuple[tuple[str, ...], int]:
-    """The values after an argument's name that ends at `at`, and the position after them."""
+    """Return the values after an argument's name that ends at `at`, and the position after them."""
     if not line.startswith("=", at):
         return (), at
     if line.startswith("(", at + 1):
@@ -121,7 +121,7 @@ def _parse_values(line: str, at: int) -> tuple[tuple[str, ...], int]:
 
 
 def _parse_list(line: str, at: int) -> tuple[tuple[str, ...], int]:
-    """The values up to the parenthesis that closes the one before `at`. Commas in nested parentheses do not separate values."""
+    """Parse the values up to the parenthesis that closes the one before `at`. Commas in nested parentheses do not count."""
     values = []
     depth = 1
     begin = at
@@ -165,7 +165,7 @@ class _Reader:
         return found
 
     def _directive(self) -> Directive | None:
-        """The directive that begins in the next line. None for a blank line, a comment or the start or end of a subtest."""
+        """Read the next directive. Return None for a blank line, a comment, or the start or end of a subtest."""
         begin = self._next + 1
         parts = [self._take().strip()]
         if parts[0].startswith("#"):
@@ -201,14 +201,14 @@ class _Reader:
         self._subtests.append((names[0], line))
 
     def _input(self) -> str:
-        """Everything before the separator, which is not consumed."""
+        """Read everything before the separator, which is not consumed."""
         begin = self._next
         while self._next < len(self._lines) and self._lines[self._next] != SEPARATOR:
             self._next += 1
         return "\n".join(self._lines[begin : self._next]).strip()
 
     def _expected(self) -> str:
-        """The expected output after the separator, up to a blank line, which is consumed. Empty at the end of the file."""
+        """Read the expected output after the separator, through the next blank line. It is empty at the end of the file."""
         if self._next == len(self._lines):
             return ""
         self._next += 1
@@ -242,14 +242,14 @@ def _joined(lines: list[str]) -> str:
 
 
 def scan_unsigned(text: str) -> int:
-    """An integer from 0 to 2**64-1, as in Go's ParseUint. Raises BadDirective for anything else."""
+    """Parse an integer from 0 to 2**64-1, like Go's ParseUint. Raises BadDirective for anything else."""
     if text.isascii() and text.isdigit() and len(text) <= 40 and int(text) < 2**64:
         return int(text)
     raise BadDirective(f"expected an integer from 0 to 2**64-1, got {_shown(text)}")
 
 
 def scan_signed(text: str) -> int:
-    """An integer from -2**63 to 2**63-1, as in Go's ParseInt. Raises BadDirective for anything else."""
+    """Parse an integer from -2**63 to 2**63-1, like Go's ParseInt. Raises BadDirective for anything else."""
     digits = text[1:] if text[:1] in ("+", "-") else text
     if digits.isascii() and digits.isdigit() and len(digits) <= 40 and -(2**63) <= int(text) < 2**63:
         return int(text)
@@ -257,8 +257,12 @@ def scan_signed(text: str) -> int:
 
 
 def parse_bool(text: str) -> bool | None:
-    """A truth value, as in Go's ParseBool; None for anything else."""
-    return True if text in _TRUE else False if text in _FALSE else None
+    """Parse a boolean like Go's ParseBool. Return None for anything else."""
+    if text in _TRUE:
+        return True
+    if text in _FALSE:
+        return False
+    return None
 
 
 def scan_bool(text: str) -> bool:
@@ -270,5 +274,5 @@ def scan_bool(text: str) -> bool:
 
 
 def _shown(text: str) -> str:
-    """Text from the file, shortened to one line."""
+    """Quote text from the file for an error message, shortened to one line."""
     return ascii(text if len(text) <= 60 else text[:57] + "...")

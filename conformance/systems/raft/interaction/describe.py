@@ -1,6 +1,7 @@
-"""Messages, entries, snapshots and Readys in the notation of etcd-io/raft's test data.
+"""Formats Raft's messages, entries, snapshots and Readys exactly as etcd-io/raft prints them.
 
-Sender and receiver of a message are hexadecimal; all other ids are decimal.
+`kubeproof interaction` compares this text with the expected output in etcd's test files, so every character matters. A message
+looks like `1->2 MsgVote Term:1 Log:1/2`. Its sender and receiver are hexadecimal; all other ids are decimal.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ def describe_target(node: int) -> str:
 
 
 def describe_message(message: Message, indent: str = "") -> str:
-    """A line, or several if the message carries several entries, a snapshot or responses."""
+    """Format a message as one line, or as several if it carries several entries, a snapshot or responses."""
     text = (
         f"{indent}{describe_target(message.from_)}->{describe_target(message.to)} {message.type.name}"
         f" Term:{message.term} Log:{message.log_term}/{message.index}"
@@ -75,7 +76,7 @@ def _describe_payload(entry: Entry) -> str:
 
 
 def describe_entries(entries: Iterable[Entry]) -> str:
-    """A line for each entry."""
+    """Format each entry on a line of its own."""
     return "".join(f"{describe_entry(entry)}\n" for entry in entries)
 
 
@@ -137,5 +138,5 @@ def _describe_read_state(state: ReadState) -> str:
 
 
 def _ids(numbers: Iterable[int]) -> str:
-    """A slice of numbers, as printed by Go's `%v`."""
+    """Format a slice of numbers like Go's `%v`."""
     return "[" + " ".join(map(str, numbers)) + "]"

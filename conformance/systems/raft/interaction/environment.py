@@ -1,7 +1,8 @@
-"""Nodes with their storages and messages. Nothing happens without an explicit call, and every action is printed.
+"""The test cluster on which `kubeproof interaction` runs the commands of etcd-io/raft's interaction tests.
 
-This is the model of etcd-io/raft's package rafttest: nodes 1 to N, and one list of messages in flight. The state machine consists
-only of index, term and members, as its data is never printed.
+It follows that project's package rafttest: nodes 1 to N of impl/raft with their storages, and one list of messages in flight.
+Nothing happens without an explicit call, and every action is printed, so that it can be compared with the expected output. The
+state machine consists only of index, term and members, as its data is never printed.
 """
 
 from __future__ import annotations
@@ -180,7 +181,10 @@ class Environment:
         left: list[Message] = []
         for message in self.messages:
             wanted = message.to == recipient and kind in (None, message.type) and not (drop and _is_local(message))
-            (taken if wanted else left).append(message)
+            if wanted:
+                taken.append(message)
+            else:
+                left.append(message)
         return taken, left
 
     def _step(self, message: Message) -> None:
@@ -190,7 +194,7 @@ class Environment:
             self.output.write(f"{error}\n")
 
     def node(self, node_id: int) -> Node:
-        """The node with this id. Raises BadDirective if it does not exist."""
+        """Return the node with this id. Raises BadDirective if it does not exist."""
         if not 1 <= node_id <= len(self.nodes):
             raise BadDirective(f"there is no node {node_id}, only {len(self.nodes)} nodes")
         return self.nodes[node_id - 1]
@@ -277,7 +281,7 @@ class Environment:
 
 
 def _longest_timeout(election_tick: int) -> int:
-    """A constant timeout. Random timeouts do not affect any output: a command sets those of nodes that campaign by themselves."""
+    """Return a constant timeout. No output depends on it, since a test sets the timeout of any node that is to time out."""
     return 2 * election_tick - 1
 
 

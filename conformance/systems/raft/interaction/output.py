@@ -1,4 +1,8 @@
-"""The output of a directive: text of the harness and log lines of the nodes, filtered by level and indented where nested."""
+"""Collects what one command of an etcd-io/raft interaction test prints, for comparison with the expected output.
+
+The text of the harness and the log lines of the nodes go into the same buffer. It is filtered by the test's log level, and
+nested sections are indented.
+"""
 
 from __future__ import annotations
 

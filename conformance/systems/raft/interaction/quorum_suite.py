@@ -1,4 +1,6 @@
-"""etcd-io/raft's quorum suite: committed indexes and vote results of majority and joint configurations.
+"""Runs the commands of etcd-io/raft's quorum tests against impl/raft, for `kubeproof interaction`.
+
+A test gives a majority or joint configuration with each voter's index or vote, and expects the committed index or the outcome.
 
 Every result is verified by alternative computations: by counting, with the halves exchanged, as a joint configuration with itself
 or with an empty one, and with the index of a lagging voter lowered. A line with `<--` reports each one that disagrees.
@@ -108,8 +110,12 @@ def _vote(case: _Case, votes: Mapping[int, bool]) -> str:
 
 def _committed(case: _Case, acked: Mapping[int, int]) -> str:
     joint = case.joint
-    committed = joint.committed_index(acked.get) if case.is_joint else joint.incoming.committed_index(acked.get)
-    others = _exchanged(joint, acked) if case.is_joint else _alternatives(joint.incoming, acked, committed)
+    if case.is_joint:
+        committed = joint.committed_index(acked.get)
+        others = _exchanged(joint, acked)
+    else:
+        committed = joint.incoming.committed_index(acked.get)
+        others = _alternatives(joint.incoming, acked, committed)
     alarms = "".join(f"{_show_index(index)} <-- {method}\n" for method, index in others if index != committed)
     return f"{describe_indexes(joint.ids(), acked)}{alarms}{_show_index(committed)}\n"
 
@@ -119,7 +125,7 @@ def _exchanged(joint: JointConfig, acked: Mapping[int, int]) -> Iterator[tuple[s
 
 
 def _alternatives(config: MajorityConfig, acked: Mapping[int, int], committed: int) -> Iterator[tuple[str, int]]:
-    """Alternative computations, which must return the same index."""
+    """Yield the name and result of each alternative computation. All must give the same index."""
     yield "via alternative computation", committed_by_counting(config, acked.get)
     yield "via zero-joint quorum", JointConfig(config).committed_index(acked.get)
     yield "via self-joint quorum", JointConfig(config, config).committed_index(acked.get)
@@ -131,7 +137,7 @@ def _alternatives(config: MajorityConfig, acked: Mapping[int, int], committed: i
 
 
 def committed_by_counting(config: MajorityConfig, acked: Callable[[int], int | None]) -> int:
-    """The committed index by its definition: the largest acknowledged index that a majority has reached."""
+    """Return the committed index by its definition: the largest acknowledged index that a majority has reached."""
     if not config:
         return INFINITY
     indexes = [acked(voter) or 0 for voter in config]
@@ -140,7 +146,7 @@ def committed_by_counting(config: MajorityConfig, acked: Callable[[int], int | N
 
 
 def describe_indexes(voters: MajorityConfig, acked: Mapping[int, int]) -> str:
-    """A bar chart: the bar's length is the rank of the voter's index."""
+    """Draw a bar chart, in which a bar's length is the rank of the voter's index."""
     if not voters:
         return "<empty majority quorum>"
     size = len(voters)
