@@ -1,4 +1,10 @@
-"""kube-scheduler as a component. Its requests are sent one by one, so others act in between, and responses get lost."""
+"""Runs the reference's kube-scheduler as a component of the model checker.
+
+The real scheduler binds asynchronously, and many of its races lie between choosing a node and learning the result. So observing
+a watch event, choosing a node, and sending one queued request are separate steps, between which other components act. A
+response can be lost, a watch can break, and the process can crash. Each step restores a `Scheduler` from an immutable state and
+exports it again.
+"""
 
 from __future__ import annotations
 
@@ -32,12 +38,12 @@ from kubeproof.impl.scheduler.scheduler import Scheduler, SchedulerState
 
 STOPPED = "stopped"
 TICK_S = 31
-"""Enough for all pauses to end, and for all bugs that forget something after a while."""
+"""The seconds that a tick lets pass: enough for all backoffs to expire, and for bugs that forget something after a timeout."""
 WATCHED = {"pods": PODS, "nodes": NODES.everywhere}
 
 
 class Scheduling(NamedTuple):
-    """A scheduler that runs: its state, the requests that it has not sent yet, and what it has not seen."""
+    """The state of a running scheduler, with its unsent requests and its pending watch events."""
 
     scheduler: SchedulerState
     calls: tuple[tuple[int, Sent], ...]
@@ -46,8 +52,10 @@ class Scheduling(NamedTuple):
 
 @dataclass(frozen=True)
 class SchedulerProgram(Program):
-    """`choices` is how many of several equally good nodes are tried. If it `waits`, others act between two of its requests; else
-    it gets all responses at once. `is_normalized`: see normalization.py.
+    """The scheduler component. `choices` is how many of several equally good nodes are explored.
+
+    With `waits`, other components act between its requests. Otherwise it gets all responses within the same step. For
+    `is_normalized`, see `normalization`.
     """
 
     bugs: Bugs = NO_BUGS
@@ -85,7 +93,7 @@ class SchedulerProgram(Program):
         if self.crashes:
             yield Event("crash", costs="crashes")
         if self.breaks:
-            yield from (Event(BREAK, at, "breaks") for at in range(len(state.pending)))
+            yield from (Event(BREAK, watch, "breaks") for watch in range(len(state.pending)))
 
     def do(self, state: Scheduling | str, event: Event) -> Work:
         if event.name == "crash":
@@ -103,32 +111,34 @@ class SchedulerProgram(Program):
                 assert isinstance(argument, int)
                 first, *rest = pending[argument]
                 kind, value = watch_event(first)
-                new = scheduler.observe([*self.watched][argument], value, now, is_deleted=kind == "DELETED")
+                new_calls = scheduler.observe([*self.watched][argument], value, now, is_deleted=kind == "DELETED")
                 pending = put(pending, argument, tuple(rest))
             case "watch breaks":
                 assert isinstance(argument, int)
-                begun = yield from opened(self.paths[argument], NEWEST_STATE, 0, now)
-                new = scheduler.replace([*self.watched][argument], [watch_event(each).object for each in begun.first], now)
-                pending = put(pending, argument, begun.later)
+                watch = yield from opened(self.paths[argument], NEWEST_STATE, 0, now)
+                new_calls = scheduler.replace(
+                    [*self.watched][argument], [watch_event(listed).object for listed in watch.first], now
+                )
+                pending = put(pending, argument, watch.later)
             case "schedule":
-                found = scheduler.schedule(now, lambda best: sorted(best)[min(int(str(argument)), len(best) - 1)])
-                if found is None:
+                cycle_calls = scheduler.schedule(now, lambda best: sorted(best)[min(int(str(argument)), len(best) - 1)])
+                if cycle_calls is None:
                     return None
-                new = found
+                new_calls = cycle_calls
             case "tick":
                 now += TICK_S
-                new = scheduler.tick(now)
+                new_calls = scheduler.tick(now)
             case _:
                 (number, sent), *others = calls
                 got: Got = yield Call(API, sent, is_write=sent.method != "GET")
                 response = Response(got.code, got.body) if event.name == "request" else None
                 calls = tuple(others)
-                new = scheduler.receive(number, response, now)
-        while new and not self.waits:
-            number, request = new.pop(0)
+                new_calls = scheduler.receive(number, response, now)
+        while new_calls and not self.waits:
+            number, request = new_calls.pop(0)
             got = yield Call(API, Sent.of(request), is_write=request.method != "GET")
-            new += scheduler.receive(number, Response(got.code, got.body), now)
-        after = Scheduling(_simple(scheduler.export(now)), (*calls, *_sent(new)), pending)
+            new_calls += scheduler.receive(number, Response(got.code, got.body), now)
+        after = Scheduling(_simple(scheduler.export(now)), (*calls, *_sent(new_calls)), pending)
         return None if after == state else Done(after)
 
     def observe(self, state: Scheduling | str, change: Seen, *, can_wait: bool = True) -> Hashable | None:
@@ -141,9 +151,9 @@ class SchedulerProgram(Program):
         pending = []
         calls: list[SchedulerCall] = []
         for kind, path in self.watched.items():
-            begun = yield from opened(path, NEWEST_STATE, 0, api.START)
-            calls += scheduler.replace(kind, [watch_event(each).object for each in begun.first], api.START)
-            pending.append(begun.later)
+            watch = yield from opened(path, NEWEST_STATE, 0, api.START)
+            calls += scheduler.replace(kind, [watch_event(listed).object for listed in watch.first], api.START)
+            pending.append(watch.later)
         return Done(Scheduling(_simple(scheduler.export(api.START)), tuple(_sent(calls)), tuple(pending)))
 
 
@@ -152,10 +162,10 @@ def _sent(calls: list[SchedulerCall]) -> Iterator[tuple[int, Sent]]:
 
 
 def _simple(state: SchedulerState) -> SchedulerState:
-    """The state without what makes no difference where no time is measured: how long and how often pods have waited."""
+    """Drop from a state how long and how often pods have waited, which cannot matter in a model without a clock."""
 
     def simple(queued: QueuedPod) -> QueuedPod:
         return queued._replace(since=0, rejections=min(queued.rejections, 1), errors=min(queued.errors, 1))
 
-    places = [tuple([simple(each) for each in place]) for place in state.queue]
-    return state._replace(queue=type(state.queue)(*places))
+    queues = [tuple([simple(pod) for pod in queue]) for queue in state.queue]
+    return state._replace(queue=type(state.queue)(*queues))

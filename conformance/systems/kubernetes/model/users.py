@@ -1,4 +1,9 @@
-"""People and tools that send a few requests, one after the other, and the time that passes."""
+"""Scripted API clients and a clock, as components of the model checker.
+
+A `User` sends a fixed sequence of requests, and the explorer interleaves them with all other steps in every possible way. It
+stands for a person with kubectl, or for a component whose logic is not being tested. `Clock` advances time in coarse steps, for
+the clusters in which timeouts matter.
+"""
 
 from __future__ import annotations
 
@@ -14,21 +19,21 @@ from kubeproof.conformance.systems.kubernetes.model.programs import API, CLOCK, 
 from kubeproof.impl.client.requests import Object
 
 WRITES_MAX = 6
-"""More than any request makes."""
+"""An upper bound on the store writes of one request."""
 MERGE = "application/merge-patch+json"
 
 
 def send(method: str, url: str, value: Object | None = None, server: int = 0) -> Sent:
-    """A request of a user. Patches are merged."""
-    kind = MERGE if method == "PATCH" else "application/json"
-    return Sent(method, url, "" if value is None else json.dumps(value), kind, "kubectl", server)
+    """Return a request as kubectl would send it. A PATCH is a merge patch."""
+    content_type = MERGE if method == "PATCH" else "application/json"
+    return Sent(method, url, "" if value is None else json.dumps(value), content_type, "kubectl", server)
 
 
 @dataclass(frozen=True)
 class User(Program):
-    """The requests in their order; one that depends on the answers before is a function of them. The state is the answers.
+    """Sends requests in order. Its state is the responses so far, and a request may be a function of them.
 
-    Who `is_patient` repeats a request until it succeeds.
+    With `is_patient`, it retries each request until it succeeds.
     """
 
     requests: tuple[Sent | Callable[[Answers], Sent], ...]
@@ -41,23 +46,28 @@ class User(Program):
     def events(self, state: Answers) -> Iterator[Event]:
         if len(state) < len(self.requests):
             request = self.requests[len(state)]
-            others = isinstance(request, Sent) and request.meanwhile
-            yield from (Event("send", after) for after in (range(WRITES_MAX) if others else (0,)))
+            if isinstance(request, Sent) and request.meanwhile:
+                # The concurrent requests may arrive after any number of this request's writes.
+                yield from (Event("send", after) for after in range(WRITES_MAX))
+            else:
+                yield Event("send", 0)
 
     def do(self, state: Answers, event: Event) -> Work:
         request = self.requests[len(state)]
         after = event.argument
         assert isinstance(after, int)
         sent = request if isinstance(request, Sent) else request(state)
-        now = api.START + ((yield Call(CLOCK, None)) if self.has_clock else 0)
-        sent = sent._replace(now=now if self.has_clock else sent.now, after=after)
-        answer = yield Call(API, sent, is_write=sent.method != "GET")
-        return None if self.is_patient and answer.code >= 400 else Done((*state, answer))
+        now = sent.now
+        if self.has_clock:
+            now = api.START + (yield Call(CLOCK, None))
+        sent = sent._replace(now=now, after=after)
+        response = yield Call(API, sent, is_write=sent.method != "GET")
+        return None if self.is_patient and response.code >= 400 else Done((*state, response))
 
 
 @dataclass(frozen=True)
 class Clock(Program):
-    """The seconds since the beginning, which pass in steps."""
+    """A shared clock. Its state is the seconds since the start, which advance by `step_s` within the budget "time"."""
 
     step_s: int
 
@@ -68,7 +78,7 @@ class Clock(Program):
         yield Event("time passes", costs="time")
 
     def do(self, state: int, _event: Event) -> Work:
-        yield from ()
+        yield from ()  # A step must be a generator, even if it calls no other component.
         return Done(state + self.step_s)
 
     def serve(self, state: int, _request: object) -> Done:
@@ -76,5 +86,5 @@ class Clock(Program):
 
 
 def codes(state: Any) -> list[int]:
-    """The codes of the answers that a user has got."""
-    return [each.code for each in state]
+    """Return the status codes of the responses that a user has received."""
+    return [response.code for response in state]

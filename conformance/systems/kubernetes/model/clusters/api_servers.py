@@ -1,4 +1,9 @@
-"""API servers and their clients. Server 1 sees what is written through server 0 in steps of its own."""
+"""Example clusters for races in the API server: the watch cache, conditional writes, admission and address allocation.
+
+They contain only API servers and scripted clients. Each builder returns a `Cluster` with one property, which the explorer
+checks in every interleaving. Where there are two servers, the watch cache of server 1 lags: it receives each write in a
+separate step. `model.py` injects the API server's bugs, so the builders ignore their argument.
+"""
 
 from __future__ import annotations
 
@@ -16,28 +21,28 @@ MAPS = CONFIG_MAPS.path(DEFAULT)
 ANY_VERSION = "resourceVersion=0"
 
 
-def version_of(answer: Any) -> int:
-    """The version of an object, a list or a watch."""
-    return answer.version if isinstance(answer, Opened) else int(answer.body["metadata"]["resourceVersion"])
+def version_of(response: Any) -> int:
+    """Return the resourceVersion of a response: an object, a list or a watch."""
+    return response.version if isinstance(response, Opened) else int(response.body["metadata"]["resourceVersion"])
 
 
 def watch_after(path: str, number: int, server: int = 0) -> Any:
-    """Watch what comes after the version of an earlier answer."""
+    """Return a request that starts a watch at the version of the response with the index `number`."""
     options = "watch=1&allowWatchBookmarks=true&resourceVersion"
-    return lambda answers: send("GET", f"{path}?{options}={version_of(answers[number])}", server=server)
+    return lambda responses: send("GET", f"{path}?{options}={version_of(responses[number])}", server=server)
 
 
 # ---- the watch cache
 
 
 def idle_watch(_bugs: Bugs) -> Cluster:
-    """A kind that hardly ever changes is watched, while others do. Then the API server is restarted."""
+    """A client watches a kind that stays unchanged while others change. Then the API server restarts."""
     path = SECRETS.path(DEFAULT)
     requests = (send("GET", path), new(CONFIG_MAPS, "a"), watch_after(path, 0), RESTART, watch_after(path, 2))
 
     def goes_on(_view: View, states: Mapping[str, Any]) -> bool:
-        answers: Answers = states["user"]
-        return len(answers) < len(requests) or not _has_error(answers[-1])
+        responses: Answers = states["user"]
+        return len(responses) < len(requests) or not _has_error(responses[-1])
 
     promise = Promise(
         "watch_goes_on", "A watch resumes after a restart of its API server, however seldom its kind changes.", goes_on
@@ -46,14 +51,14 @@ def idle_watch(_bugs: Bugs) -> Cluster:
 
 
 def short_history(_bugs: Bugs) -> Cluster:
-    """A client goes on with a watch from a version that the API server may have forgotten."""
+    """A client resumes a watch from a version that may have dropped out of the watch cache."""
 
     def is_complete(_view: View, states: Mapping[str, Any]) -> bool:
-        answers: Answers = states["reader"]
-        if len(answers) < 2 or _has_error(answers[1]):
+        responses: Answers = states["reader"]
+        if len(responses) < 2 or _has_error(responses[1]):
             return True
-        opened: Any = answers[1]
-        return len(opened.first) == version_of(opened) - version_of(answers[0])
+        opened: Any = responses[1]
+        return len(opened.first) == version_of(opened) - version_of(responses[0])
 
     promise = Promise("nothing_missed", "A watch delivers every change after its version, or ends with an error.", is_complete)
     writer = User(tuple([new(CONFIG_MAPS, name) for name in "abc"]))
@@ -61,10 +66,12 @@ def short_history(_bugs: Bugs) -> Cluster:
 
 
 def repeated_changes(_bugs: Bugs) -> Cluster:
-    """The watch by which an API server sees the store is broken, and delivers a change again."""
+    """An API server's watch on the store is faulty, and delivers a change twice."""
 
     def shows_the_past(view: View, states: Mapping[str, Any]) -> bool:
-        return all(names(each.body["items"]) == names(view.at(version_of(each), "configmaps")) for each in states["reader"])
+        return all(
+            names(response.body["items"]) == names(view.at(version_of(response), "configmaps")) for response in states["reader"]
+        )
 
     sentence = "A list contains the objects that existed at its version."
     reader = User((send("GET", f"{MAPS}?{ANY_VERSION}", server=1),))
@@ -99,7 +106,7 @@ def two_holders(_bugs: Bugs) -> Cluster:
 
 
 def created_again(_bugs: Bugs) -> Cluster:
-    """One client deletes what it has seen, while another one creates it again."""
+    """One client deletes an object by its UID, while another deletes and recreates it."""
     deletion = send("DELETE", f"{MAPS}/a", {"preconditions": {"uid": uid(1)}})
     kept = keeps("configmaps", "a", "other", requests=2)
     other = User((send("DELETE", f"{MAPS}/a"), new(CONFIG_MAPS, "a")))
@@ -154,13 +161,14 @@ def failed_creation(_bugs: Bugs) -> Cluster:
 def deleted_namespace(_bugs: Bugs) -> Cluster:
     """A namespace is deleted through one API server, while another one creates objects in it."""
 
-    def seen(answers: Answers) -> Sent:
-        version = f"resourceVersion={version_of(answers[1])}&resourceVersionMatch=NotOlderThan"
+    def seen(responses: Answers) -> Sent:
+        """Return a read that succeeds only if server 1 has observed the deletion."""
+        version = f"resourceVersion={version_of(responses[1])}&resourceVersionMatch=NotOlderThan"
         return send("GET", f"{NAMESPACES.everywhere}?{version}", server=1)
 
     def is_rejected(_view: View, states: Mapping[str, Any]) -> bool:
-        answers = codes(states["user"])
-        return len(answers) < 4 or answers[2] != 200 or answers[3] == 403
+        responses = codes(states["user"])
+        return len(responses) < 4 or responses[2] != 200 or responses[3] == 403
 
     creations = [new(CONFIG_MAPS, name, "n", server=1) for name in "ab"]
     user = User((creations[0], send("DELETE", NAMESPACES.path("", "n")), seen, creations[1]))
@@ -183,11 +191,11 @@ def new_namespace(_bugs: Bugs) -> Cluster:
 
 
 def service_addresses(_bugs: Bugs) -> Cluster:
-    """While a service is created, the repair loop runs, and somebody wants the same address."""
+    """While a Service is being created, the repair loop runs, and a second Service requests the same cluster IP."""
     spec = {"clusterIP": "10.96.0.9", "ports": [{"port": 80}]}
 
     def are_different(view: View, _states: object) -> bool:
-        addresses = [each["spec"].get("clusterIP") for each in view.all("services")]
+        addresses = [service["spec"].get("clusterIP") for service in view.all("services")]
         return len(addresses) == len({*addresses})
 
     others = Sent(MAINTENANCE, "repair"), new(SERVICES, "b", spec=spec)
@@ -196,12 +204,12 @@ def service_addresses(_bugs: Bugs) -> Cluster:
 
 
 def ended_server(_bugs: Bugs) -> Cluster:
-    """Two API servers register themselves, and one of them ends."""
+    """Two API servers register in the Endpoints `kubernetes`, and one of them exits."""
 
     def is_gone(view: View, states: Mapping[str, Any]) -> bool:
         if len(states["servers"]) < 3:
             return True
-        (found,) = [each for each in view.all("endpoints") if each["metadata"]["name"] == "kubernetes"]
+        (found,) = [endpoints for endpoints in view.all("endpoints") if endpoints["metadata"]["name"] == "kubernetes"]
         return json.dumps(found["subsets"]).count('"ip"') == 1
 
     first, second = (Sent(MAINTENANCE, f"register {address}") for address in ("192.0.2.1", "192.0.2.2"))
@@ -209,8 +217,8 @@ def ended_server(_bugs: Bugs) -> Cluster:
     return Cluster(Promise("living_servers", "Endpoints are those of API servers that run.", is_gone), {"servers": servers})
 
 
-def _has_error(answer: Any) -> bool:
-    return any(each.type == "ERROR" for each in answer.first)
+def _has_error(response: Any) -> bool:
+    return any(event.type == "ERROR" for event in response.first)
 
 
 CLUSTERS: Clusters = {

@@ -1,4 +1,9 @@
-"""Controllers that are late, crash, or are followed by others: workloads, owners, namespaces and endpoints."""
+"""Example clusters in which a controller has a stale cache, crashes, or overlaps with a former leader.
+
+They cover workloads, endpoints, garbage collection, namespaces and tokens. Each builder returns a `Cluster` with one controller
+of `impl/`, a few objects and one property, such as "never more pods than replicas". The explorer checks it in every
+interleaving, with the bugs that a scenario injects.
+"""
 
 from __future__ import annotations
 
@@ -57,13 +62,13 @@ STATEFUL_SET = STATEFUL_SETS.path(DEFAULT, "web")
 
 
 def run(bugs: Bugs, controller: Controller, **faults: Any) -> Manager:
-    """A program with one controller."""
+    """Return a controller manager that runs only one controller."""
     return Manager(lambda _: (bugs.fixes.apply(controller),), bugs.of(ClientBugs()), **faults)
 
 
 def watching(controller: Controller, *resources: Resource) -> Controller:
-    """A controller for kinds of which there are objects. It sees no change of others, since there is none."""
-    return controller._replace(watches=tuple([each for each in controller.watches if each.resource in resources]))
+    """Restrict a controller's watches to the resources that the cluster uses. The others would never deliver an event."""
+    return controller._replace(watches=tuple([watch for watch in controller.watches if watch.resource in resources]))
 
 
 def one_pod(view: View, _states: object) -> bool:
@@ -77,7 +82,7 @@ NO_MORE = Promise("no_more_pods", "There are never more pods than replicas.", on
 
 
 def replicas(bugs: Bugs, *faults: str) -> Cluster:
-    """A ReplicaSet with one replica. A controller manager may crash or lose its watches; the next API server is behind."""
+    """A ReplicaSet has one replica. The manager may crash or lose its watches, and reconnect to a stale API server."""
     manager = run(bugs, replica_set(bugs.of(ControllerBugs())), servers=(0, 1), **dict.fromkeys(faults, True))
     setup = ACCOUNT, workload(REPLICA_SETS, replicas=1)
     return Cluster(NO_MORE, {"manager": manager}, setup, dict.fromkeys(faults, 1), lagging=1)
@@ -96,7 +101,7 @@ def restored_store(bugs: Bugs, *, cancels_watches: bool = False) -> Cluster:
 
 
 def late_events(bugs: Bugs) -> Cluster:
-    """The events about pods take longer than five minutes."""
+    """Pod events are delayed by more than five minutes, so the controller's expectations expire."""
     manager = run(bugs, replica_set(bugs.of(ControllerBugs())), has_clock=True)
     programs = {CLOCK: Clock(PATIENCE.own_writes_s + 1), "manager": manager}
     return Cluster(NO_MORE, programs, (ACCOUNT, workload(REPLICA_SETS, replicas=1)), {"time": 1})
@@ -112,17 +117,19 @@ def daemons(bugs: Bugs) -> Cluster:
 
 
 def released_pod(bugs: Bugs) -> Cluster:
-    """A user takes a pod away from its ReplicaSet, to look at it, and then scales down."""
+    """A user detaches a pod from its ReplicaSet to debug it, and then scales down."""
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "uid": uid(2), "controller": True}
     pod = new(PODS, "web-1", metadata={"labels": LABELS, "ownerReferences": [owner]}, spec=TEMPLATE["spec"])
     release = send("PATCH", PODS.path(DEFAULT, "web-1"), {"metadata": {"ownerReferences": None, "labels": {"app": "mine"}}})
     scale = send("PATCH", REPLICA_SET, {"spec": {"replicas": 0}})
 
     def is_there(view: View, _states: object) -> bool:
-        return len(_released(view)) == 1 or any(each["metadata"].get("ownerReferences") for each in view.all("pods"))
+        return len(_released(view)) == 1 or any(stored["metadata"].get("ownerReferences") for stored in view.all("pods"))
 
     def _released(view: View) -> list[Object]:
-        return [each for each in view.all("pods") if each["metadata"]["labels"] == {"app": "mine"} and not is_deleted(each)]
+        return [
+            stored for stored in view.all("pods") if stored["metadata"]["labels"] == {"app": "mine"} and not is_deleted(stored)
+        ]
 
     promise = Promise("released_pods_stay", "A ReplicaSet deletes no pod that was taken away from it.", is_there)
     programs = {"manager": run(bugs, replica_set(bugs.of(ControllerBugs()))), "user": User((release, scale))}
@@ -130,7 +137,7 @@ def released_pod(bugs: Bugs) -> Cluster:
 
 
 def ordinals(bugs: Bugs) -> Cluster:
-    """The first pod of a StatefulSet is ready, then not any more, and then it is scaled up."""
+    """The first pod of a StatefulSet becomes ready and then unready. Then the set is scaled up."""
     requests = report("web-0"), report("web-0", "False"), send("PATCH", STATEFUL_SET, {"spec": {"replicas": 2}})
 
     def is_alone(view: View, _states: object) -> bool:
@@ -143,11 +150,11 @@ def ordinals(bugs: Bugs) -> Cluster:
 
 
 def failed_ordinal(bugs: Bugs) -> Cluster:
-    """The pod of a StatefulSet fails, and is replaced. The former leader deletes it, too, perhaps late."""
+    """The pod of a StatefulSet fails and is replaced. A former leader also deletes it, with any delay."""
     path = PODS.path(DEFAULT, "web-0")
 
-    def late(answers: Answers) -> Sent:
-        options = {"preconditions": {"uid": answers[0].body["metadata"]["uid"]}} if bugs.fixes.deletes_with_uid else {}
+    def late(responses: Answers) -> Sent:
+        options = {"preconditions": {"uid": responses[0].body["metadata"]["uid"]}} if bugs.fixes.deletes_with_uid else {}
         return send("DELETE", path, options)._replace(agent="statefulset-controller")
 
     former = User((send("PATCH", f"{path}/status", {"status": {"phase": "Failed"}}), late), is_patient=True)
@@ -160,8 +167,8 @@ def endpoints(bugs: Bugs) -> Cluster:
     """A pod becomes not ready, and soon after ready again."""
 
     def are_right(view: View, states: Mapping[str, Any]) -> bool:
-        found = [each for each in view.all("endpoints") if each["metadata"]["name"] == "web"]
-        return len(states["kubelet"]) == 2 and any("addresses" in subset for each in found for subset in each["subsets"])
+        found = [value for value in view.all("endpoints") if value["metadata"]["name"] == "web"]
+        return len(states["kubelet"]) == 2 and any("addresses" in subset for value in found for subset in value["subsets"])
 
     promise = Promise("endpoints_converge", "When pods change no more, the endpoints become right.", are_right, is_goal=True)
     pod = new(PODS, "p", metadata={"labels": LABELS}, spec=TEMPLATE["spec"])
@@ -173,15 +180,15 @@ def endpoints(bugs: Bugs) -> Cluster:
 # ---- owners and namespaces
 
 
-def _owned(answers: Answers) -> Sent:
-    """A ConfigMap that belongs to the object created last."""
-    owner = answers[-1].body
+def _owned(responses: Answers) -> Sent:
+    """Return the request that creates a ConfigMap owned by the most recently created object."""
+    owner = responses[-1].body
     reference = {"apiVersion": "v1", "kind": owner["kind"], "name": "owner", "uid": owner["metadata"]["uid"]}
     return new(CONFIG_MAPS, "child", metadata={"ownerReferences": [reference]})
 
 
 def owner_and_child(bugs: Bugs) -> Cluster:
-    """An object is created, and another one that belongs to it."""
+    """An owner and its dependent are created. The garbage collector may observe the dependent first."""
     promise = Promise("dependents_live", "An object lives as long as its owner.", keeps("configmaps", "child", requests=2))
     collector = watching(garbage_collector(bugs.of(ControllerBugs())), SECRETS, CONFIG_MAPS)
     return Cluster(promise, {"manager": run(bugs, collector), "user": User((new(SECRETS, "owner"), _owned))})
@@ -218,7 +225,7 @@ def held_namespace(bugs: Bugs) -> Cluster:
 
 
 def account_and_token(bugs: Bugs) -> Cluster:
-    """A service account is created, and a token for it."""
+    """A service account and its token are created. The controller may observe the token first."""
     annotations = {"kubernetes.io/service-account.name": "bot"}
     token = new(SECRETS, "t", metadata={"annotations": annotations}, type="kubernetes.io/service-account-token")
     promise = Promise("tokens_stay", "A token stays as long as its service account.", keeps("secrets", "t", requests=2))

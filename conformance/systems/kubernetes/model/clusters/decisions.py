@@ -1,4 +1,9 @@
-"""Decisions of the scheduler's plugins while pods come and go: each has a mistake that released versions make."""
+"""Example clusters for wrong decisions of scheduler plugins: spreading, affinity, host ports, volumes and preemption.
+
+Each builder sets up the nodes and pods that trigger one mistake of released Kubernetes versions, and states the property that
+the mistake violates. A user creates or deletes pods while the scheduler runs. The mistakes are switches in
+`impl/scheduler/framework/bugs.py`, so a cluster can be explored with and without its bug.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,7 @@ WEB = {"matchLabels": {"app": "web"}}
 
 
 def pod(name: str, cpu: str = "1", app: str = "", port: int | None = None, **spec: Any) -> Sent:
-    """A pod that may be labelled, and may want a port of its node."""
+    """Return the request that creates a pod, optionally with an `app` label and a host port."""
     container: dict[str, Any] = {"name": "c", "image": "app", "resources": {"requests": {"cpu": cpu}}}
     if port:
         container["ports"] = [{"containerPort": port, "hostPort": port}]
@@ -39,7 +44,7 @@ def pod(name: str, cpu: str = "1", app: str = "", port: int | None = None, **spe
 
 
 def open_node(name: str, cpu: str = "1", **fields: Any) -> tuple[Sent, Sent]:
-    """Create a node, and take away the taint that each new one has until it is ready."""
+    """Return the requests that create a node and remove the not-ready taint that every new node gets."""
     return new_node(name, cpu, **fields), send("PATCH", NODES.path("", name), {"spec": {"taints": None}})
 
 
@@ -51,16 +56,16 @@ def cluster(
     reads: Sequence[Resource] = (),
     configuration: Configuration = ONE_PROFILE,
 ) -> Cluster:
-    """A scheduler whose plugins have these bugs, and a user. It `reads` other kinds beside pods and nodes."""
+    """Return a cluster with a scheduler and a user. The scheduler watches pods, nodes and the resources in `reads`."""
     (profile,) = configuration.profiles
     configuration = configuration._replace(profiles=(profile._replace(bugs=bugs.of(CORRECT)),))
-    watched = WATCHED | {each.plural: each.everywhere for each in reads}
+    watched = WATCHED | {resource.plural: resource.everywhere for resource in reads}
     scheduler = SchedulerProgram(configuration=configuration, watched=watched)
     return Cluster(promise, {"scheduler": scheduler, "user": User(requests)}, (ACCOUNT, IMPORTANT, *setup))
 
 
 def stays(name: str, sentence: str = "A pod is evicted only for one that can run in its place.") -> Promise:
-    """The promise that a pod is not evicted."""
+    """Return the invariant that a pod is not evicted."""
 
     def is_there(view: View, _states: object) -> bool:
         return not any(is_deleted(each) for each in view.all("pods") if each["metadata"]["name"] == name)
@@ -69,7 +74,7 @@ def stays(name: str, sentence: str = "A pod is evicted only for one that can run
 
 
 def avoids(node: str, id_: str, sentence: str) -> Promise:
-    """The promise that the pod `new` does not go to a node."""
+    """Return the invariant that the pod `new` is not bound to a node."""
 
     def is_elsewhere(view: View, _states: object) -> bool:
         return not any(each["spec"].get("nodeName") == node for each in view.all("pods") if each["metadata"]["name"] == "new")
@@ -78,7 +83,7 @@ def avoids(node: str, id_: str, sentence: str) -> Promise:
 
 
 def runs(name: str, id_: str, sentence: str, requests: int) -> Promise:
-    """The goal that a pod gets a node, once the user has sent so many requests."""
+    """Return the goal that a pod is bound, which applies once the user has sent `requests` requests."""
 
     def is_bound(view: View, _states: object) -> bool:
         return any(node_of(each) for each in view.all("pods") if each["metadata"]["name"] == name)
@@ -91,7 +96,7 @@ def _after(requests: int) -> Callable[[Mapping[str, Any]], bool]:
 
 
 def ending_pod(bugs: Bugs) -> Cluster:
-    """Pods of a workload are spread over two zones, one of which takes no pods. One of them ends, and another one comes."""
+    """Pods are spread over two zones, one of which is tainted. One pod is terminating when a new one arrives."""
     zones = {name: {"metadata": {"labels": {ZONE: name, HOSTNAME: name}}} for name in "ab"}
     closed = {"taints": [{"key": "closed", "effect": "NoSchedule"}]}
     spread = [{"topologyKey": ZONE, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", "labelSelector": WEB}]
@@ -108,7 +113,7 @@ def ending_pod(bugs: Bugs) -> Cluster:
 
 
 def promised_place(bugs: Bugs) -> Cluster:
-    """A pod that is to be alone waits until another one has left its node. Meanwhile a third one comes."""
+    """A pod with anti-affinity is nominated to a node and waits for its victim. Meanwhile a pod that it repels arrives."""
     alone = {REQUIRED: [{"topologyKey": HOSTNAME, "labelSelector": WEB}]}
 
     def waits(view: View, _states: object) -> bool:
@@ -124,7 +129,7 @@ def promised_place(bugs: Bugs) -> Cluster:
 
 
 def impossible_pod(bugs: Bugs) -> Cluster:
-    """A pod has a promised place, but its volume claim is gone. Another one would fit."""
+    """A pod is nominated to a node, but its volume claim does not exist. Another pod would fit there."""
     nomination = send("PATCH", f"{PODS.path(DEFAULT, 'db')}/status", {"status": {"nominatedNodeName": "a"}})
     claim: dict[str, Any] = {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
     return cluster(
@@ -137,9 +142,9 @@ def impossible_pod(bugs: Bugs) -> Cluster:
 
 
 def departed_neighbour(bugs: Bugs) -> Cluster:
-    """A pod keeps away from two apps. One of them is on the only node, and leaves."""
+    """A pod has anti-affinity to two apps. One of them runs on the only node, and is deleted."""
     apps = {"matchLabels": {"app": "db"}}, WEB
-    terms = [{"topologyKey": HOSTNAME, "labelSelector": each} for each in apps]
+    terms = [{"topologyKey": HOSTNAME, "labelSelector": selector} for selector in apps]
     alone = {"podAntiAffinity": {REQUIRED: terms}}
     return cluster(
         bugs,
@@ -152,14 +157,14 @@ def departed_neighbour(bugs: Bugs) -> Cluster:
 
 
 def excluded_namespace(bugs: Bugs) -> Cluster:
-    """A pod wants to run beside a cache, but not beside that of the namespace `infra`, which is the only one."""
+    """A pod has affinity to a cache outside the namespace `infra`, but the only cache is in `infra`."""
     others = {"matchExpressions": [{"key": "team", "operator": "NotIn", "values": ["infra"]}]}
     term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "cache"}}, "namespaceSelector": others}
-    beside = {"podAffinity": {REQUIRED: [term]}}
+    affinity = {"podAffinity": {REQUIRED: [term]}}
     return cluster(
         bugs,
         avoids("a", "affinity_is_kept", "A pod runs with pods of the namespaces that its affinity selects."),
-        (pod("new", affinity=beside),),
+        (pod("new", affinity=affinity),),
         new(NAMESPACES, "infra", "", metadata={"labels": {"team": "infra"}}),
         new(SERVICE_ACCOUNTS, DEFAULT, "infra"),
         *open_node("a", "4", metadata={"labels": {HOSTNAME: "a"}}),
@@ -169,7 +174,7 @@ def excluded_namespace(bugs: Bugs) -> Cluster:
 
 
 def requests_as_a_whole(bugs: Bugs) -> Cluster:
-    """A pod requests CPUs as a whole, not for its container. With it, one node would be used to 75 %, the other one to 50 %."""
+    """A pod has a pod-level CPU request. With it, one node would be 75 % allocated, and the other 50 %."""
     whole = {"resources": {"requests": {"cpu": "3"}}, "containers": TEMPLATE["spec"]["containers"]}
     return cluster(
         bugs,
@@ -182,7 +187,7 @@ def requests_as_a_whole(bugs: Bugs) -> Cluster:
 
 
 def claim_of_another(bugs: Bugs) -> Cluster:
-    """A claim is in use that only one pod may use. Another namespace has a pod with a claim of the same name."""
+    """A ReadWriteOncePod claim is in use. A pod in another namespace uses a claim with the same name."""
 
     def claim(namespace: str) -> tuple[Sent, ...]:
         size = {"storage": "1Gi"}
@@ -191,10 +196,10 @@ def claim_of_another(bugs: Bugs) -> Cluster:
         holder = {"namespace": namespace, "name": "data"}
         volume = {"accessModes": modes, "capacity": size, "csi": disk, "claimRef": holder}
         wanted = {"accessModes": modes, "resources": {"requests": size}, "storageClassName": "", "volumeName": namespace}
-        is_bound = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+        bound_metadata = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
         return (
             new(PERSISTENT_VOLUMES, namespace, "", spec=volume),
-            new(PERSISTENT_VOLUME_CLAIMS, "data", namespace, metadata=is_bound, spec=wanted),
+            new(PERSISTENT_VOLUME_CLAIMS, "data", namespace, metadata=bound_metadata, spec=wanted),
         )
 
     spec = TEMPLATE["spec"] | {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]}
@@ -215,7 +220,7 @@ def claim_of_another(bugs: Bugs) -> Cluster:
 
 
 def shared_port(bugs: Bugs) -> Cluster:
-    """Two pods have the same port of their node, as they have named the node themselves. A third one wants it, too."""
+    """Two pods that bypassed the scheduler have the same host port on one node. A third pod needs that port, too."""
     return cluster(
         bugs,
         stays("bystander"),
@@ -242,7 +247,7 @@ def uneven_zones(bugs: Bugs) -> Cluster:
 
 
 def protected_pod(bugs: Bugs) -> Cluster:
-    """A pod may take the place of one that a disruption budget protects, or of a more important one that has no budget."""
+    """A pod can preempt one that a disruption budget protects, or an unprotected one of higher priority."""
     counts = {"disruptionsAllowed": 0, "currentHealthy": 1, "desiredHealthy": 1, "expectedPods": 1}
     budget = POD_DISRUPTION_BUDGETS.path(DEFAULT, "keep")
     return cluster(
@@ -263,7 +268,7 @@ def protected_pod(bugs: Bugs) -> Cluster:
 
 
 def small_cluster(bugs: Bugs) -> Cluster:
-    """The scheduler is to look at one in ten nodes for pods to preempt. There is one node."""
+    """Preemption is configured to consider 10 % of the nodes, with no minimum. The cluster has one node."""
     few = {"name": "DefaultPreemption", "args": {"minCandidateNodesAbsolute": 0}}
     sentence = "A pod of higher priority preempts another one."
 

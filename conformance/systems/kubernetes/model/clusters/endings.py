@@ -1,4 +1,9 @@
-"""Objects that are deleted while controllers work on them, and machines that reboot."""
+"""Example clusters in which an object is deleted while a component is still working on it.
+
+Examples are a scale-down right after a creation, a pod that is deleted during its binding, and a reboot during a pod's
+termination. Each builder returns a `Cluster` with one property, which the explorer checks in every interleaving. Components and
+properties are shared with the neighbouring modules.
+"""
 
 from __future__ import annotations
 
@@ -95,7 +100,7 @@ def emptied_namespace(bugs: Bugs) -> Cluster:
 
 
 def leaving_node(bugs: Bugs) -> Cluster:
-    """A node is replaced by another while it gets the only range of addresses."""
+    """A node is replaced by another while it is being assigned the only pod CIDR."""
     manager = run(bugs, node_ipam(OPTIONS._replace(cluster_cidr="10.0.0.0/24"), bugs.of(ControllerBugs())))
     user = User((new(NODES, "b", ""), remove(NODES, "a")))
     return Cluster(nodes.OWN_RANGE, {"manager": manager, "user": user}, (new(NODES, "a", ""),), {LATE: 1})
@@ -108,10 +113,10 @@ def doubtful_binding(bugs: Bugs) -> Cluster:
 
 
 def repelling_pods(bugs: Bugs) -> Cluster:
-    """Two pods must not share a node. There is one, which is deleted at some time, and the scheduler may crash."""
+    """Two pods must not share a node. The only node is deleted at some point, and the scheduler may crash."""
 
     def are_apart(view: View, _states: object) -> bool:
-        return sum("nodeName" in each["spec"] for each in view.all("pods")) <= 1
+        return sum("nodeName" in pod["spec"] for pod in view.all("pods")) <= 1
 
     term = {"topologyKey": HOSTNAME, "labelSelector": decisions.WEB}
     alone = {"podAntiAffinity": {REQUIRED: [term]}}
@@ -124,7 +129,7 @@ def repelling_pods(bugs: Bugs) -> Cluster:
 
 @dataclass(frozen=True)
 class Rebooting(Manager):
-    """A kubelet whose machine may reboot, which ends all containers."""
+    """A kubelet whose machine may reboot, which kills all containers."""
 
     def events(self, state: Managing) -> Iterator[Event]:
         yield from super().events(state)
@@ -132,7 +137,9 @@ class Rebooting(Manager):
             yield Event("reboot", costs="crashes")
 
     def do(self, state: Managing, event: Event) -> Work:
-        return Done(self.initial()) if event.name == "reboot" else (yield from super().do(state, event))
+        if event.name == "reboot":
+            return Done(self.initial())
+        return (yield from super().do(state, event))
 
 
 def rebooted_node(bugs: Bugs) -> Cluster:

@@ -1,4 +1,9 @@
-"""Kubelets, and the containers that run on their machines: what happens to pods that are deleted, replaced or too many."""
+"""Example clusters that compare the containers running on a machine with the pods in the API.
+
+The two can diverge when a pod is force-deleted or recreated under the same name, when a node is overcommitted, or when the
+kubelet is down. Each builder returns a `Cluster` with the kubelet of `impl/node` and one property, such as "two pods of one
+name never run at the same time", which the explorer checks in every interleaving.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +41,7 @@ def kubelet(bugs: Bugs, kind: type[Manager] = Manager, **faults: Any) -> Manager
 
 
 def restarted_kubelet(bugs: Bugs) -> Cluster:
-    """A pod is deleted by force, perhaps while its kubelet is away."""
+    """A pod is force-deleted, perhaps while its kubelet is down."""
 
     def is_over(view: View, states: Mapping[str, Any]) -> bool:
         return len(states["user"]) == 1 and not view.all("pods") and not states["kubelet"].outside.pods
@@ -56,20 +61,20 @@ def replaced_pod(bugs: Bugs) -> Cluster:
 
 
 def _created_again(bugs: Bugs, promise: Promise, deletion: Sent) -> Cluster:
-    """A pod is deleted, perhaps while its kubelet is away. As soon as its name is free, its workload creates it again."""
+    """A pod is deleted, perhaps before its kubelet starts. Its workload recreates it as soon as the name is free."""
     workload = User((deletion, new_pod()), is_patient=True)
     programs = {CLOCK: Clock(GRACE_S), "kubelet": kubelet(bugs, has_clock=True), "workload": workload}
     return Cluster(promise, programs, (ACCOUNT, new_node("n"), new_pod()), {"time": 1})
 
 
 def ended_pod(bugs: Bugs) -> Cluster:
-    """The pod that was created again stays."""
+    """A pod terminates and is recreated. The kubelet must not delete the successor."""
     promise = Promise(*SUCCESSORS, keeps("pods", "p", "workload", requests=2))
     return _created_again(bugs, promise, send("DELETE", POD))
 
 
 def _running(states: Mapping[str, Any]) -> list[Any]:
-    """The pods of which containers run."""
+    """Return the pods with running containers."""
     return states["kubelet"].outside.running(api.START + states[CLOCK])  # type: ignore[no-any-return]
 
 
@@ -78,14 +83,14 @@ def _one_runs(_view: View, states: Mapping[str, Any]) -> bool:
 
 
 def _are_known(view: View, states: Mapping[str, Any]) -> bool:
-    return {each.uid for each in _running(states)} <= {each["metadata"]["uid"] for each in view.all("pods")}
+    return {pod.uid for pod in _running(states)} <= {pod["metadata"]["uid"] for pod in view.all("pods")}
 
 
 KNOWN = Promise("running_pods_are_known", "No pod is removed while its containers run.", _are_known)
 
 
 def full_node(bugs: Bugs) -> Cluster:
-    """Two schedulers that do not know of each other bind two pods to a node that has room for one."""
+    """Two independent schedulers bind two pods to a node that has capacity for one."""
 
     def binding(pod: str) -> User:
         value = {"metadata": {"name": pod}, "target": {"name": "n"}}
@@ -98,13 +103,13 @@ def full_node(bugs: Bugs) -> Cluster:
 
 
 def replaced_identity(bugs: Bugs, *, by_force: bool = False) -> Cluster:
-    """The two pods never run at the same time, unless the first one was deleted by force."""
+    """A pod is deleted and recreated. The two never run concurrently, unless the first was force-deleted."""
     promise = Promise("one_of_a_name", "Two pods of one name never run at the same time.", _one_runs)
     return _created_again(bugs, promise, FORCE if by_force else send("DELETE", POD))
 
 
 def dead_node(bugs: Bugs) -> Cluster:
-    """A node is taken for dead, so its pods are evicted. Its containers run on, and its kubelet may come back."""
+    """A node is presumed dead, so its pods are evicted. Its containers keep running, and its kubelet may return."""
     taint = User((send("PATCH", NODE, {"spec": {"taints": [TAINT]}}),))
     manager = run(bugs, taint_eviction(bugs.of(ControllerBugs())), has_clock=True)
     programs = {CLOCK: Clock(GRACE_S), "manager": manager, "kubelet": kubelet(bugs, has_clock=True), "user": taint}

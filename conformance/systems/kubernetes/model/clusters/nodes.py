@@ -1,4 +1,9 @@
-"""Nodes that fall silent, their kubelets, and the machines behind them in a cloud."""
+"""Example clusters for the controllers that manage nodes.
+
+They cover missed heartbeats, eviction by taints, the allocation of pod CIDRs, and the cloud's controllers for instances, load
+balancers and routes. Each builder returns a `Cluster` with one property, which the explorer checks in every interleaving.
+Kubelets are stubs that only send heartbeats, and the grace period is shortened to a step or two of the clock.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +57,7 @@ TAINT = {"key": "x", "effect": "NoExecute"}
 
 
 def new_pod() -> Sent:
-    """A pod on the node."""
+    """Return the request that creates the pod `p` on the node `n`."""
     return new(PODS, "p", spec={"nodeName": "n", **TEMPLATE["spec"]})
 
 
@@ -77,13 +82,14 @@ class Heart(Program):
 
 @dataclass(frozen=True)
 class Return(Heart):
-    """A kubelet that reports its node as ready when others have declared it silent."""
+    """A kubelet that reports its node as ready after the node controller has declared it unreachable."""
 
     def events(self, _state: str) -> Iterator[Event]:
         yield Event("report")
 
     def do(self, state: str, _event: Event) -> Work:
-        path, now = NODES.path("", self.node), api.START + (yield Call(CLOCK, None))
+        path = NODES.path("", self.node)
+        now = api.START + (yield Call(CLOCK, None))
         node: Got = yield Call(API, send("GET", path))
         if condition(node.body, "Ready") == "True":
             return None
@@ -92,14 +98,14 @@ class Return(Heart):
         return Done(state)
 
 
-# ---- silence
+# ---- missed heartbeats
 
 
 def renewed_lease(bugs: Bugs) -> Cluster:
-    """A node renews its Lease, and the node controller sees it late."""
+    """A node renews its Lease, and the node controller observes that with a delay."""
 
     def is_alive(view: View, _states: object) -> bool:
-        """No node was declared silent within the grace period after a renewal."""
+        """Whether the node was not declared unreachable within the grace period after a renewal."""
         (node,) = [each for each in view.all("nodes") if each["metadata"]["name"] == "n"]
         (lease,) = view.all(f"leases/{LEASE_NAMESPACE}")
         if condition(node, "Ready") != "Unknown" or "renewTime" not in lease["spec"]:
@@ -114,10 +120,10 @@ def renewed_lease(bugs: Bugs) -> Cluster:
 
 
 def silent_node(bugs: Bugs) -> Cluster:
-    """A node falls silent, and the node controller crashes between two writes."""
+    """A node becomes unreachable, and the node controller crashes between two writes."""
 
     def is_marked(view: View, _states: object) -> bool:
-        return all(condition(each, "Ready") == "False" for each in view.all("pods"))
+        return all(condition(pod, "Ready") == "False" for pod in view.all("pods"))
 
     def has_time(states: Mapping[str, Any]) -> bool:
         return bool(states[CLOCK] <= 2 * GRACE_S)
@@ -130,13 +136,13 @@ def silent_node(bugs: Bugs) -> Cluster:
 
 
 def _evicting(view: View) -> set[str]:
-    """The nodes whose pods are evicted."""
+    """Return the names of the nodes with a NoExecute taint."""
     nodes = view.all("nodes")
-    return {each["metadata"]["name"] for each in nodes if "NoExecute" in json.dumps(each["spec"].get("taints"))}
+    return {node["metadata"]["name"] for node in nodes if "NoExecute" in json.dumps(node["spec"].get("taints"))}
 
 
 def total_outage(bugs: Bugs) -> Cluster:
-    """All nodes fall silent at the same time."""
+    """All nodes become unreachable at the same time."""
 
     def nobody(view: View, _states: object) -> bool:
         return not _evicting(view)
@@ -147,7 +153,7 @@ def total_outage(bugs: Bugs) -> Cluster:
 
 
 def after_an_outage(bugs: Bugs) -> Cluster:
-    """All nodes fall silent, and one of them comes back. The other one stays silent."""
+    """Both nodes become unreachable, and only one of them recovers."""
 
     def is_evicted(view: View, _states: object) -> bool:
         return _evicting(view) == {"dead"}
@@ -167,7 +173,7 @@ def after_an_outage(bugs: Bugs) -> Cluster:
 
 
 def removed_taint(bugs: Bugs) -> Cluster:
-    """A node has a taint for a while. When it is gone, a pod is created there."""
+    """A node has a taint for a while. After its removal, a pod is created there."""
     taint, no_taint = (send("PATCH", NODE, {"spec": {"taints": taints}}) for taints in ([TAINT], None))
 
     def lives(view: View, _states: object) -> bool:
@@ -191,7 +197,7 @@ def evicted_pod(bugs: Bugs) -> Cluster:
 
 
 def _have_own_ranges(view: View, _states: object) -> bool:
-    ranges = [each["spec"]["podCIDR"] for each in view.all("nodes") if each["spec"].get("podCIDR")]
+    ranges = [node["spec"]["podCIDR"] for node in view.all("nodes") if node["spec"].get("podCIDR")]
     return len(ranges) == len({*ranges})
 
 
@@ -199,7 +205,7 @@ OWN_RANGE = Promise("own_range", "No two nodes have the same addresses.", _have_
 
 
 def node_ranges(bugs: Bugs) -> Cluster:
-    """Two nodes join, and two controllers give them addresses for their pods: one leads, and one has done so before."""
+    """Two nodes join, and both the leader and a former leader assign pod CIDRs."""
     manager = run(bugs, node_ipam(OPTIONS._replace(cluster_cidr="10.0.0.0/16"), bugs.of(ControllerBugs())))
     return Cluster(OWN_RANGE, {"old": manager, "new": manager, "user": User((new(NODES, "b", ""), new(NODES, "a", "")))})
 
@@ -219,10 +225,14 @@ def _cloud_manager(bugs: Bugs, controller: Any, first: Resources, **faults: Any)
 
 
 def _stays(view: View, states: Mapping[str, Any]) -> bool:
-    return len(states.get("user", (1, 1))) < 2 or "n" in names(view.all("nodes"))
+    """Whether the node `n` exists. It may be missing while a user's two requests delete and recreate it."""
+    is_being_recreated = "user" in states and len(states["user"]) < 2
+    return is_being_recreated or "n" in names(view.all("nodes"))
 
 
 def _instance_check(promise: str, sentence: str, resources: Resources, *setup: Sent, **programs: Program) -> Any:
+    """Return the builder of a cluster in which the cloud's node lifecycle controller must not delete the node."""
+
     def cluster(bugs: Bugs) -> Cluster:
         manager = _cloud_manager(bugs, partial(cloud_nodes.controller, period=5), resources, has_clock=True)
         return Cluster(Promise(promise, sentence, _stays), {CLOCK: Clock(5), "manager": manager, **programs}, setup, {"time": 1})
@@ -256,8 +266,8 @@ def balancer(bugs: Bugs) -> Cluster:
     """A service with a load balancer is deleted, perhaps while no controller runs."""
 
     def is_gone(view: View, states: Mapping[str, Any]) -> bool:
-        gone = "web" not in names(view.all("services"))
-        return len(states["user"]) == 1 and gone and not states["manager"].outside.resources.balancers
+        is_service_deleted = "web" not in names(view.all("services"))
+        return len(states["user"]) == 1 and is_service_deleted and not states["manager"].outside.resources.balancers
 
     promise = Promise("balancers_go", "When its service is deleted, a load balancer is deleted, too.", is_gone, is_goal=True)
     manager = _cloud_manager(bugs, balancers.controller, Resources(), crashes=True, has_clock=True)
@@ -267,12 +277,12 @@ def balancer(bugs: Bugs) -> Cluster:
 
 
 def two_route_controllers(bugs: Bugs) -> Cluster:
-    """A node joins, and two controllers make its route: one leads, and one has done so before."""
+    """A node joins, and both the leader and a former leader create its route."""
     cidr = "10.0.1.0/24"
 
     def has_route(view: View, states: Mapping[str, Any]) -> bool:
-        is_said = any(condition(each, "NetworkUnavailable") == "False" for each in view.all("nodes"))
-        return not is_said or bool(states["cloud"].resources.routes)
+        is_reported_available = any(condition(node, "NetworkUnavailable") == "False" for node in view.all("nodes"))
+        return not is_reported_available or bool(states["cloud"].resources.routes)
 
     cloud = Clouds(Resources())
     manager = Manager(

@@ -1,4 +1,9 @@
-"""A Deployment that rolls its pods from one template to the next, while its controller manager is late or crashes."""
+"""Example clusters for the Deployment controller: a rolling update, and a pod that is briefly unready.
+
+The explorer checks, for example, that one pod stays available throughout a rollout, even if the controller manager has a stale
+cache or crashes. A rollout makes many writes. To keep the state space small, these clusters start from a converged Deployment,
+and use `normalization` and `lazy_delivery`.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +56,7 @@ def _template(image: str, labels: Object = LABELS) -> Object:
 
 
 def _owned(kind: str, number: int) -> Object:
-    """The metadata of an object that belongs to the one which the request of this number has made."""
+    """Return the metadata of an object whose owner was created by the setup request with this number."""
     owner = {"apiVersion": "apps/v1", "kind": kind, "name": "web", "uid": uid(number), "controller": True}
     return {"labels": OLD, "annotations": REVISION, "ownerReferences": [owner]}
 
@@ -62,7 +67,7 @@ def _condition(type_: str, reason: str, message: str) -> Object:
 
 
 def _setup() -> Iterator[Sent]:
-    """A Deployment with one pod that is available. All controllers have reported that, and have nothing to do."""
+    """Yield the requests that create a converged Deployment: one available pod, and up-to-date statuses."""
     strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     selector = {"matchLabels": LABELS}
     spec = {"replicas": 1, "selector": selector, "template": _template("app:1"), "strategy": strategy}
@@ -72,9 +77,7 @@ def _setup() -> Iterator[Sent]:
     yield new(REPLICA_SETS, "web", metadata=_owned("Deployment", 2), spec=spec)
     yield new(PODS, "web-1", metadata=_owned("ReplicaSet", 3), spec=_template("app:1")["spec"])
     yield report("web-1")
-    counts = dict.fromkeys(("observedGeneration", "replicas", "readyReplicas", "availableReplicas"), 1) | {
-        "terminatingReplicas": 0
-    }
+    counts = {"observedGeneration": 1, "replicas": 1, "readyReplicas": 1, "availableReplicas": 1, "terminatingReplicas": 0}
     yield send("PATCH", f"{REPLICA_SETS.path(DEFAULT, 'web')}/status", {"status": counts | {"fullyLabeledReplicas": 1}})
     conditions = [
         _condition("Available", "MinimumReplicasAvailable", "Deployment has minimum availability."),
