@@ -1,6 +1,11 @@
-"""The adaptor between the writes of a cluster and the steps of a specification.
+"""The base class of the control plane's refinement mappings, which translate API writes into steps of a specification.
 
-An Abstraction follows the writes, whichever system has made them. store.py, scripted/steps.py and failover/steps.py supply them.
+A subclass of `Abstraction` is fed the writes of a cluster one by one. It defines `state`, which gives the specification's
+relations for the objects stored so far, and `explain`, which names the actions that a write stands for. For example, a write
+that sets a pod's nodeName becomes `("bind", {"p": pod, "k": node})`. conformance/refinement/ then checks that these actions are
+enabled, and lead from the state before the write to the state after it.
+
+A mapping does not depend on which system has made the writes: store.py, scripted/steps.py and failover/steps.py supply them.
 """
 
 from __future__ import annotations
@@ -29,7 +34,7 @@ class Partly(NamedTuple):
 
 
 Proposal = tuple[str, dict[str, Any]]
-"""An action with its arguments."""
+"""The name of an action of the specification, with its arguments."""
 Tuples = Mapping[Symbol | Partly, Iterable[Any]]
 """All tuples for which each relation holds, or its elements if it has one argument. Those of a function end with its value."""
 Frozen = tuple[tuple[Symbol | Partly, frozenset[Any]], ...]
@@ -37,7 +42,10 @@ Elements = Mapping[Sort, Sequence[Any]]
 
 
 class Explained(NamedTuple):
-    """A step in the terms of a specification. Its messages imply that what is `given` holds, and what it `claims`."""
+    """An implementation step, translated into a specification's states and action calls.
+
+    `given` are facts that the received message lets the step assume. `claims` are facts that its own messages assert.
+    """
 
     before: Frozen = ()
     calls: tuple[Call, ...] = ()
@@ -52,10 +60,14 @@ class Explained(NamedTuple):
 
 
 STUTTER = Explained()
+"""A step that changes nothing that the specification describes."""
 
 
 class Abstraction:
-    """The state of a specification along one sequence of writes. `writes` are all that are known to occur."""
+    """A refinement mapping, which tracks the state of a specification along one sequence of writes.
+
+    `writes` are all writes that are known to occur, future ones included, so that a mapping can name all objects in advance.
+    """
 
     specification: ClassVar[Specification]
     kinds: ClassVar[Sequence[str] | None] = None
@@ -72,11 +84,11 @@ class Abstraction:
     # ---- what a refinement mapping defines
 
     def leaves_out(self) -> list[str]:
-        """Return what the writes have that the specification does not cover."""
+        """Return the features of the writes that the specification does not cover, in words."""
         return []
 
     def state(self) -> Tuples:
-        """Return the present state. Relations that it omits are unknown."""
+        """Return the specification's present state. Relations that it omits are unknown."""
         return {}
 
     def explain(self, write: Write) -> Iterable[Proposal]:  # noqa: ARG002
@@ -90,7 +102,7 @@ class Abstraction:
             yield from self.explain(write)
 
     def beforehand(self) -> Tuples:
-        """Return what else was known before the latest step."""
+        """Return further facts about the state before the latest step, which only that step has revealed."""
         return {}
 
     def fixed(self) -> Elements:
@@ -98,7 +110,7 @@ class Abstraction:
         return {}
 
     def rigid(self, elements: Elements) -> Tuples:  # noqa: ARG002
-        """Return the rigid relations and functions among these elements."""
+        """Return the rigid relations and functions, those that no action changes, over these elements."""
         return {}
 
     # ---- what it reads
@@ -108,8 +120,8 @@ class Abstraction:
         return [write.value for write in self.writes if write.kind == kind]
 
     def latest(self, kind: str) -> dict[str, Write]:
-        """Return the part of `last` that is about a kind."""
-        return {its_uid: write for its_uid, write in self.last.items() if write.kind == kind}
+        """Return the latest write so far of each object of a kind, by UID."""
+        return {object_uid: write for object_uid, write in self.last.items() if write.kind == kind}
 
     # ---- what the systems call
 
@@ -130,7 +142,10 @@ class Abstraction:
         return Explained(before + freeze(self.beforehand()), calls, after)
 
     def localize(self, step: Explained) -> Abstract:
-        """Return the latest step with elements of its own. All others have no tuples, so no guard depends on them."""
+        """Return a step for checking over only the elements that it mentions.
+
+        All other elements have no tuples, so no guard depends on them.
+        """
         if not step.calls and step.before == step.after:
             return abstract(STUTTER)
         elements = self._find_elements([step])
@@ -138,7 +153,10 @@ class Abstraction:
         return abstract(step._replace(before=step.before + rigid, after=step.after + rigid), tuple(elements.items()))
 
     def world(self, steps: Iterable[Explained] | None = None) -> World:
-        """Return what some steps share. Without any that is only the constants, and each step must be localized."""
+        """Return the elements and rigid relations that the steps share.
+
+        Without steps, return only the constants. Each step must then go through `localize`.
+        """
         elements = {} if steps is None else self._find_elements(steps)
         rigid = known(freeze(self.rigid(elements) if elements else {}))
         return World(elements, rigid.true, rigid.values | {symbol: {(): value} for symbol, value in self.constants.items()})
@@ -149,7 +167,8 @@ class Abstraction:
             for symbol, tuples in (*step.before, *step.after):
                 sorts = _sorts_of(symbol)
                 is_plain_set = isinstance(symbol, Relation) and len(sorts) == 1
-                for sort, elements in zip(sorts, [tuples] if is_plain_set else zip(*tuples, strict=True), strict=False):
+                columns = [tuples] if is_plain_set else zip(*tuples, strict=True)
+                for sort, elements in zip(sorts, columns, strict=False):
                     found[sort].update(elements)
             for call in step.calls:
                 arguments = dict(call.arguments)
@@ -165,13 +184,13 @@ def _sorts_of(symbol: Symbol | Partly) -> Sequence[Sort]:
 
 
 def freeze(tuples: Tuples) -> Frozen:
-    """Return a state as a value."""
+    """Return a state as a hashable value."""
     return tuple([(symbol, frozenset(rows)) for symbol, rows in tuples.items()])
 
 
 @lru_cache(1 << 12)
 def known(state: Frozen) -> Known:
-    """Return the same Python object for equal states, by which the checker of steps finds its earlier verdicts."""
+    """Convert a state for the checker of steps. Equal states give the same object, by which that finds its earlier verdicts."""
     result = Known()
     for symbol, rows in state:
         if isinstance(symbol, Partly):
@@ -189,5 +208,5 @@ def known(state: Frozen) -> Known:
 
 @lru_cache(1 << 12)
 def abstract(step: Explained, elements: tuple[tuple[Sort, Sequence[Any]], ...] = ()) -> Abstract:
-    """Return a step as it is checked."""
+    """Convert a step for the checker of steps."""
     return Abstract(known(step.before), step.given, step.calls, known(step.after), step.claims, dict(elements))

@@ -1,7 +1,11 @@
-"""Quotas, addresses and namespaces, in the terms of models/admission.py.
+"""The refinement mapping from API servers to models/admission.py: quotas, cluster IPs and terminating namespaces.
 
-Within the step that serves a request, a server admits an object, reserves what it needs, and writes it. A reservation is a write
-of its own, and belongs to the next object that needs it, or else to a request that fails.
+The specification proves that concurrent API servers never exceed a quota or allocate an address twice. It treats both as
+"slots": a server admits a request, reserves the slots that it needs, and then writes the object.
+
+The implementation does all this within one step, in which a reservation is a write of its own, such as an update of a quota's
+status. The mapping (see abstraction.py) attributes it to the next created object that needs the slot, or else to a request that
+fails.
 """
 
 from __future__ import annotations
@@ -25,7 +29,7 @@ from kubeproof.models import admission as spec
 
 NO_NAMESPACE = "no namespace"
 REQUEST = "request"
-"""Stands with a revision for what holds a reservation that no object has used."""
+"""Followed by a revision, this names the holder of a reservation that no object has used."""
 
 
 class Slot(NamedTuple):
@@ -37,7 +41,7 @@ class Slot(NamedTuple):
 
 
 class Admission(OfStore):
-    """Quotas count objects of a kind, such as `configmaps: 5`. Those for other resources are left out."""
+    """Maps reservations and creations. It covers only quotas that count objects, such as `configmaps: 5`."""
 
     specification = spec.admission
 
@@ -63,20 +67,22 @@ class Admission(OfStore):
         within = {uid(write.value): namespace(write.value) for write in self.writes}
         return {
             spec.address: [slot for slot in slots if not slot.kind],
-            spec.limited: [each for each, slot in needs if slot.kind],
-            spec.has_address: [each for each, slot in needs if not slot.kind],
-            spec.namespace: [(each, namespaces.get(within.get(each, ""), NO_NAMESPACE)) for each in elements[spec.Object]],
+            spec.limited: [object_uid for object_uid, slot in needs if slot.kind],
+            spec.has_address: [object_uid for object_uid, slot in needs if not slot.kind],
+            spec.namespace: [
+                (object_uid, namespaces.get(within.get(object_uid, ""), NO_NAMESPACE)) for object_uid in elements[spec.Object]
+            ],
             spec.record: [(slot, slot.record) for slot in slots],
         }
 
     def state(self) -> Tuples:
         return {
-            spec.stored: [each for each, write in self.last.items() if write.new],
+            spec.stored: [object_uid for object_uid, write in self.last.items() if write.new],
             spec.pending: (),
             spec.reserved: [slot for write in self.last.values() for slot in _slots(write, write.new)],
             spec.holds: [(holder, slot) for (_, slot), holder in self._holders.items()],
             spec.terminating: self._terminated,
-            spec.removed: [each for each, write in self.latest("namespaces").items() if write.new is None],
+            spec.removed: [object_uid for object_uid, write in self.latest("namespaces").items() if write.new is None],
             spec.sees_terminating: self._observed,
         }
 
@@ -87,13 +93,16 @@ class Admission(OfStore):
             self._note_holders(write)
         yield from super().follow(writes, step)
         for server, observed in enumerate(step.observed):
-            for each, revision in self._terminated.items():
-                if revision <= observed and (server, each) not in self._observed:
-                    self._observed.append((server, each))
-                    yield "observe", {"s": server, "n": each}
+            for namespace_uid, revision in self._terminated.items():
+                if revision <= observed and (server, namespace_uid) not in self._observed:
+                    self._observed.append((server, namespace_uid))
+                    yield "observe", {"s": server, "n": namespace_uid}
 
     def _note_holders(self, write: Write) -> None:
-        """Requests that come meanwhile are served first, so a new object has the last reservation that it needs."""
+        """Record who holds each reservation.
+
+        Concurrent requests are served first, so a new object holds the latest unused reservation that it needs.
+        """
         self._holders |= {(write.revision, slot): f"{REQUEST} {write.revision}" for slot in _gained(write)}
         if write.creates:
             unused = [reservation for reservation, holder in self._holders.items() if holder.startswith(REQUEST)]
@@ -104,22 +113,27 @@ class Admission(OfStore):
         written = uid(write.value)
         server = {"s": self._server}
         holders = {slot: self._holders[write.revision, slot] for slot in _gained(write)}
-        for each in [*holders.values(), written] if write.creates else holders.values():
-            if each not in self._admitted:
-                self._admitted.add(each)
-                yield "admit", server | {"o": each}
+        requesters = [*holders.values()]
+        if write.creates:
+            requesters.append(written)
+        for requester in requesters:
+            if requester not in self._admitted:
+                self._admitted.add(requester)
+                yield "admit", server | {"o": requester}
         for slot, holder in holders.items():
             yield "read_record", server | {"r": slot.record}
             yield "reserve", server | {"o": holder, "x": slot}
             if holder.startswith(REQUEST):
                 yield "fail", {"o": holder}
-        yield from (("release", {"x": slot}) for slot in sorted(_slots(write, write.old) - _slots(write, write.new)))
+        for slot in sorted(_slots(write, write.old) - _slots(write, write.new)):
+            yield "release", {"x": slot}
         if write.creates:
             yield "write", {"o": written}
         if write.kind == "namespaces" and is_deleted(write.new):
             self._terminated.setdefault(written, write.revision)
             if write.new is None:
-                yield from (("drain", {"n": written}), ("remove", {"n": written}))
+                yield "drain", {"n": written}
+                yield "remove", {"n": written}
             elif is_marked(write):
                 yield "terminate", {"n": written}
         if write.new is None:
@@ -131,7 +145,7 @@ def _gained(write: Write) -> list[Slot]:
 
 
 def _slots(write: Write, value: Object | None, which: str = "used") -> set[Slot]:
-    """The slots in a version of the written object: all of them (`hard`), or those that are reserved (`used`)."""
+    """Return the slots in a version of the written object: all of them (`hard`), or the reserved ones (`used`)."""
     if value is None or write.kind not in ("clusterips", "resourcequotas"):
         return set()
     record = path_of(write)

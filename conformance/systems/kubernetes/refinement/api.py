@@ -1,8 +1,11 @@
-"""The steps of API servers, in the terms of models/api.py.
+"""The refinement mapping from API servers to models/api.py: resource versions, UIDs, lists and watches.
 
-The state of the servers is known completely: what was written, and what each watch cache has received. A write is explained by
-the request that has made it: by the resource version or the uid that it names. A consistent list must have everything that was
-written before. A client that names a version in a list or a watch has observed all writes up to it.
+With it, `explore --refines api` checks optimistic concurrency and the consistency of reads from lagging watch caches. The
+mapping (see abstraction.py) knows the whole state: what was written, and what each watch cache has received.
+
+A write becomes a conditional or an unconditional action, depending on whether its request names a resourceVersion or a UID. A
+consistent list must contain everything that was written before. A client that names a version in a list or a watch is taken to
+have observed all writes up to it.
 """
 
 from __future__ import annotations
@@ -38,10 +41,13 @@ class Version(NamedTuple):
 
     @classmethod
     def of(cls, write: Write) -> Version:
-        """A record without a UID has its key instead, which can be used again. So each of its versions gets another one."""
-        its_uid = uid(write.value)
-        suffix = f" of {write.value['metadata']['resourceVersion']}" if its_uid.startswith("/") else ""
-        return cls(write.revision, path_of(write), its_uid + suffix, write.new is None)
+        """Return the version that a write creates.
+
+        A record without a UID has its key instead. Keys can be reused, so each version of such a record gets a UID of its own.
+        """
+        object_uid = uid(write.value)
+        suffix = f" of {write.value['metadata']['resourceVersion']}" if object_uid.startswith("/") else ""
+        return cls(write.revision, path_of(write), object_uid + suffix, write.new is None)
 
 
 class ApiServers(OfStore):
@@ -58,19 +64,19 @@ class ApiServers(OfStore):
 
     def fixed(self) -> Elements:
         versions = [*map(Version.of, self.writes)]
-        return {spec.Name: [each.path for each in versions], spec.Uid: [each.uid for each in versions]}
+        return {spec.Name: [version.path for version in versions], spec.Uid: [version.uid for version in versions]}
 
     def rigid(self, elements: Elements) -> Tuples:
         versions = elements[spec.Version]
         return {
-            spec.deletes: [each for each in versions if each.deletes],
-            spec.versioned: [each.path for each in versions if each.path.startswith(VERSIONED)],
-            spec.name: [(each, each.path) for each in versions],
-            spec.uid: [(each, each.uid) for each in versions],
+            spec.deletes: [version for version in versions if version.deletes],
+            spec.versioned: [version.path for version in versions if version.path.startswith(VERSIONED)],
+            spec.name: [(version, version.path) for version in versions],
+            spec.uid: [(version, version.uid) for version in versions],
         }
 
     def state(self) -> Tuples:
-        ended = [each.uid for each in self._written if each.deletes]
+        ended = [version.uid for version in self._written if version.deletes]
         return {spec.written: self._written, spec.ended: ended, spec.cached: self._cached}
 
     def beforehand(self) -> Tuples:
@@ -79,62 +85,67 @@ class ApiServers(OfStore):
     def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
         yield from super().follow(sorted(writes, key=Version.of), step)
         for server, observed in enumerate(step.observed):
-            for each in self._written:
-                if each.revision <= observed and (server, each) not in self._cached:
-                    self._cached[server, each] = None
-                    yield "server_observe", {"s": server, "v": each}
+            for version in self._written:
+                if version.revision <= observed and (server, version) not in self._cached:
+                    self._cached[server, version] = None
+                    yield "server_observe", {"s": server, "v": version}
         sent = step.sent
         response = next((body.answer for body in step.sends if isinstance(body, Answered)), None)
         if sent is None or sent.method != "GET":
             return
-        named = sent.request().query.get("resourceVersion")
-        if named:
-            seen = [(CLIENT, each) for each in self._written if each.revision <= int(named)]
+        requested_version = sent.request().query.get("resourceVersion")
+        if requested_version:
+            seen = [(CLIENT, version) for version in self._written if version.revision <= int(requested_version)]
             self._client = {spec.sees: seen, spec.listing: ()}
         if isinstance(response, Got):
-            yield from self._list(sent, named, response)
-        elif isinstance(response, Opened) and named not in (None, "0"):
-            yield from self._events(sent, int(named or 0), response)
+            yield from self._list(sent, requested_version, response)
+        elif isinstance(response, Opened) and requested_version not in (None, "0"):
+            yield from self._events(sent, int(requested_version or 0), response)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
-        """Explain a version by the request. Those that a server makes by itself name no version."""
+        """Map a write by the preconditions in its request. Writes that a server makes by itself have none."""
         new = Version.of(write)
-        earlier = {each.revision: each for each in self._written if each.path == new.path}
+        earlier = {version.revision: version for version in self._written if version.path == new.path}
         self._written.append(new)
-        wanted = write.body if write.request.path.endswith(f"/{name(write.value)}") else None
-        named = at(wanted, "metadata", "resourceVersion")
-        named_uid = at(wanted, "preconditions", "uid")
+        body = write.body if write.request.path.endswith(f"/{name(write.value)}") else None
+        named_version = at(body, "metadata", "resourceVersion")
+        named_uid = at(body, "preconditions", "uid")
         if write.creates:
             yield "create", {"v": new}
             return
         change = {"v": new, "w": earlier[max(earlier)]}
         if new.deletes:
             yield ("delete", {**change, "u": named_uid}) if named_uid else ("delete_by_name", change)
-        elif named:
-            yield "update", {**change, "read": earlier.get(int(named))}
+        elif named_version:
+            yield "update", {**change, "read": earlier.get(int(named_version))}
         else:
             yield "update_unconditionally", {**change, "read": change["w"]}
 
-    def _list(self, sent: Sent, named: str | None, got: Got) -> Iterator[Proposal]:
-        """A list that has all writes counts as one of server 0, be it read from the store or from a cache."""
+    def _list(self, sent: Sent, requested_version: str | None, got: Got) -> Iterator[Proposal]:
+        """Map a list response. An up-to-date list counts as served by server 0, whether it came from the store or a cache."""
         if got.code != 200 or "items" not in got.body or "resourceVersionMatch=Exact" in sent.url:
             return
         is_latest = int(got.body["metadata"]["resourceVersion"]) >= self._written[-1].revision
-        action = "list_any" if named == "0" else "list_not_older" if named else "list_consistent"
+        if not requested_version:
+            action = "list_consistent"
+        elif requested_version == "0":
+            action = "list_any"
+        else:
+            action = "list_not_older"
         yield "list_request", {"c": CLIENT}
         yield action, {"c": CLIENT, "s": 0 if is_latest else sent.server}
 
-    def _events(self, sent: Sent, named: int, opened: Opened) -> Iterator[Proposal]:
-        """A watch delivers each change of its collection. Those of others pass without an event."""
-        if "Selector" in sent.url or "sendInitialEvents" in sent.url or any(each.type == "ERROR" for each in opened.first):
+    def _events(self, sent: Sent, start_revision: int, opened: Opened) -> Iterator[Proposal]:
+        """Map the first events of a watch. It must deliver each change of its collection, and skips those of others."""
+        if "Selector" in sent.url or "sendInitialEvents" in sent.url or any(event.type == "ERROR" for event in opened.first):
             return
-        resource, its_namespace = collection_of(sent.request().path)
-        watched = f"{resource.plural}/{its_namespace}"
-        delivered = {each.version for each in opened.first}
-        for each in self._written:
-            is_due = each.revision > named and (sent.server, each) in self._cached
-            if is_due and (each.revision in delivered or not each.path.startswith(watched)):
-                yield "watch_event", {"c": CLIENT, "s": sent.server, "v": each}
+        resource, watched_namespace = collection_of(sent.request().path)
+        watched = f"{resource.plural}/{watched_namespace}"
+        delivered = {event.version for event in opened.first}
+        for version in self._written:
+            is_due = version.revision > start_revision and (sent.server, version) in self._cached
+            if is_due and (version.revision in delivered or not version.path.startswith(watched)):
+                yield "watch_event", {"c": CLIENT, "s": sent.server, "v": version}
 
 
 API_SERVERS = of_store(ApiServers)

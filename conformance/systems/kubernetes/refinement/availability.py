@@ -1,6 +1,8 @@
-"""The pods of a Deployment, in the terms of models/availability.py.
+"""The refinement mapping from a Deployment's rolling update to models/availability.py, which proves maxUnavailable.
 
-A reduction is pending for each available pod that a ReplicaSet has beyond its size. Reductions are numbered.
+A Deployment only shrinks a ReplicaSet, which deletes a pod some time later. In between, the specification has a pending
+"reduction". The mapping (see abstraction.py) counts one for each available pod that a ReplicaSet has beyond its size, and
+numbers them from 0. It derives the actions of a step by comparing pods and reductions before and after it.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.rules.replicas import limits, size
 from kubeproof.models import availability as spec
 
 UNAVAILABLE = "(unavailable)"
-"""The pod of a reduction that costs no available one after all: one has failed, or the ReplicaSet has grown again."""
+"""A placeholder pod for a reduction that ends without deleting an available pod: one has failed, or the ReplicaSet has grown."""
 
 
 class Availability(OfStore):

@@ -1,8 +1,11 @@
-"""Load balancers, the removal of nodes, and the pod ranges of nodes, in the terms of models/cloud.py.
+"""The refinement mapping from the cloud controllers to models/cloud.py: load balancers, node removal and pod CIDRs.
 
-Each write of a controller is explained as that of a leader which has just begun, with what is stored at that moment. So it does
-not matter how long the real one has run: it may not do what a new one could not do. Requests to the cloud are done when the
-controller's step ends. Whether an instance is gone is read from the simulated cloud when the deletion of its node is sent.
+With it, `explore --refines cloud` checks that no load balancer leaks, no node with an instance is deleted, and no CIDR is
+assigned twice. abstraction.py explains how a mapping works.
+
+Each write of a controller is mapped as if a new leader had made it from what is stored at that moment. So the controller's
+memory need not be mapped: it may not do what a new one could not do. Requests to the cloud are complete when the controller's
+step ends. Whether an instance exists is read from the simulated cloud when the deletion of its node is sent.
 """
 
 from __future__ import annotations
@@ -42,7 +45,7 @@ IDLE: Tuples = dict.fromkeys((spec.leads, spec.creating, spec.assigning), ())
 
 
 class Cloud(OfStore):
-    """An instance has the uid of its node, and a load balancer that of its Service."""
+    """Maps Services and nodes. An instance is identified by its node's UID, and a load balancer by its Service's."""
 
     specification = spec.cloud
     kinds = ("services", "nodes")
@@ -76,11 +79,11 @@ class Cloud(OfStore):
         return _of_service(write) if write.kind == "services" else self._of_node(write)
 
     def _rejected(self, sent: Sent) -> Iterator[Proposal]:
-        """A range that the API server has not given to a node. If a node has it meanwhile, the request is a stutter."""
+        """Map a rejected request to give a node a range. If a node has that range by now, the request is a stutter."""
         wanted = json.loads(sent.body) if sent.method == "PATCH" and '"podCIDRs"' in sent.body else None
         taken = {cidr for write in self.last.values() for cidr in _ranges(write.value)}
         nodes = [write.value for write in self.last.values() if write.kind == "nodes"]
-        node = next((uid(each) for each in reversed(nodes) if name(each) == _name_in(sent)), None)
+        node = next((uid(candidate) for candidate in reversed(nodes) if name(candidate) == _name_in(sent)), None)
         for cidr in _ranges(wanted):
             if cidr not in taken and node:
                 yield from lead(("assign_range", {"n": node, "r": cidr}), ("reject_range", {"n": node, "r": cidr}))
@@ -107,15 +110,15 @@ class Cloud(OfStore):
             yield "observe_deletion", {"c": CONTROLLER} | node
 
     def _find_meant(self, node: str, options: Object | None) -> str:
-        """A deletion without a UID was meant for the first node of that name."""
-        first = next(uid(each) for each in self.versions("nodes") if name(each) == node)
+        """Return the UID of the node that a deletion was meant for. Without a precondition, it is the first node of that name."""
+        first = next(uid(version) for version in self.versions("nodes") if name(version) == node)
         return at(options, "preconditions", "uid") or first
 
     def covers(self, program: Program) -> bool:
         return isinstance(program, Manager) and isinstance(program.outside, Clouds)
 
     def explain_other(self, taken: Transition) -> Explained:
-        """A controller deletes a node, or its step ends with the load balancers that it has made or deleted."""
+        """Map a step in which the controller sends the deletion of a node, or ends a pass that has changed load balancers."""
         _, before, _, (after, sends, *_) = taken
         for sent in [message.body.request for message in sends if isinstance(message.body, Asked)]:
             if isinstance(sent, Sent) and sent.method == "DELETE" and sent.url.startswith(NODES.everywhere):
@@ -125,33 +128,39 @@ class Cloud(OfStore):
             return STUTTER
         if not isinstance(after.outside, State):
             return STUTTER
-        shown = [each.answer.body for each in before.answers if isinstance(each.answer, Got)]
-        protected = frozenset((spec.finalizer, (uid(each),)) for each in shown if _is_protected(each))
-        was = self._balancers(before.before.outside)
-        is_ = self._balancers(after.outside)
+        received = [reply.answer.body for reply in before.answers if isinstance(reply.answer, Got)]
+        protected = frozenset((spec.finalizer, (uid(value),)) for value in received if _is_protected(value))
+        old_balancers = self._balancers(before.before.outside)
+        new_balancers = self._balancers(after.outside)
         calls: list[Proposal] = []
-        for each in sorted(is_ - was):
-            calls += lead(("request_balancer", {"s": each}), ("create_balancer", {"s": each}))
-        calls += [("delete_balancer", {"c": CONTROLLER, "s": each}) for each in sorted(was - is_)]
+        for service in sorted(new_balancers - old_balancers):
+            calls += lead(("request_balancer", {"s": service}), ("create_balancer", {"s": service}))
+        calls += [("delete_balancer", {"c": CONTROLLER, "s": service}) for service in sorted(old_balancers - new_balancers)]
         # The API server's step has assumed `delete_balancer` before the removal of a finalizer. This shows whether that is true.
-        released = {uid(each) for each in shown if each.get("kind") == "Service" and not _is_protected(each)}
-        for each in sorted(released & was & is_):
-            calls += lead(("remove_finalizer", {"s": each}))
-        return Explained.of({**IDLE, spec.balancer: was}, calls, {**IDLE, spec.balancer: is_})._replace(given=protected)
+        released = {uid(value) for value in received if value.get("kind") == "Service" and not _is_protected(value)}
+        for service in sorted(released & old_balancers & new_balancers):
+            calls += lead(("remove_finalizer", {"s": service}))
+        return Explained.of({**IDLE, spec.balancer: old_balancers}, calls, {**IDLE, spec.balancer: new_balancers})._replace(
+            given=protected
+        )
 
     def _explain_deletion(self, busy: Suspended, deletion: Sent) -> Explained:
-        """If the cloud has the instance, no `look_up` can have missed it. Otherwise the API server's step has the actions."""
-        kept = [each.answer for each in busy.answers if isinstance(each.answer, State)]
+        """Map the sending of a node's deletion.
+
+        If the instance exists, return a `look_up` that the specification will reject. Otherwise the API server's step has the
+        actions.
+        """
+        kept = [reply.answer for reply in busy.answers if isinstance(reply.answer, State)]
         cloud: Any = kept[0] if kept else cast(Managing, busy.before).outside
         meant = self._find_meant(_name_in(deletion), json.loads(deletion.body or "{}"))
-        versions = [each for each in self.versions("nodes") if uid(each) == meant]
+        versions = [version for version in self.versions("nodes") if uid(version) == meant]
         provider_id = max(at(each, "spec", "providerID") or "" for each in versions)  # It cannot be changed once it is set.
         if InstanceExists(_name_in(deletion), provider_id).read(cloud.resources) is None:
             return STUTTER
         return Explained.of({Partly(spec.gone): [(meant, False)]}, [("look_up", {"c": CONTROLLER, "i": meant})], {})
 
     def _balancers(self, cloud: Any) -> set[str]:
-        """The Services with load balancers, which have their names."""
+        """Return the UIDs of the Services whose names have a load balancer in the cloud."""
         paths = {f"services/{balancer.service}" for balancer in cloud.resources.balancers}
         return {uid(write.value) for write in self.writes if path_of(write) in paths}
 

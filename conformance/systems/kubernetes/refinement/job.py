@@ -1,4 +1,11 @@
-"""A Job and its pods, in the terms of models/job.py. A new pod gets the first task and the first lane that are free."""
+"""The refinement mapping from a Job and its pods to models/job.py.
+
+The specification proves that a Job keeps to its parallelism and completions, and counts each success once. To avoid arithmetic,
+it has each pod work on one of `completions` tasks, in one of `parallelism` lanes. The mapping (see abstraction.py) gives a new
+pod the first free task and lane. If none is free it picks a used one, so that the specification rejects the step.
+
+It serves both scripts and the failover model.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +32,7 @@ def _count(job: Object | None) -> int:
 
 
 class Job(Abstraction):
-    """All pods that there have been, by their UIDs."""
+    """Tracks one Job, and all pods that it has ever had, by their UIDs."""
 
     specification = spec.job
     kinds = ("pods", "jobs")
@@ -59,6 +66,7 @@ class Job(Abstraction):
             spec.succeeded: self._succeeded,
             spec.tracked: self._tracked,
             spec.listed: _listed(self._job),
+            # If the status counts too many successes, the extra element makes the state differ from the specification's.
             spec.counted: [*self._counted, "no pod"][: _count(self._job)],
             spec.complete: [()] if has(self._job, "Complete") else [],
         }
@@ -75,7 +83,9 @@ class Job(Abstraction):
             for pod in (*self._counted, *_listed(self._job)):
                 self._tasks.setdefault(pod, self._free_task())
                 self._succeeded.add(pod)
-        yield from (("list_success", {"p": pod}) for pod in _listed(self._job) if pod not in _listed(old))
+        for pod in _listed(self._job):
+            if pod not in _listed(old):
+                yield "list_success", {"p": pod}
         for pod in _listed(old):
             if pod not in _listed(self._job):
                 self._counted.append(pod)

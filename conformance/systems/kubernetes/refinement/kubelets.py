@@ -1,7 +1,10 @@
-"""Pods that are bound, run and end, in the terms of models/kubelets.py.
+"""The refinement mapping from kubelets and their pods to models/kubelets.py.
 
-A pod runs while its machine has containers of it. A kubelet's last deletion of a pod states that its containers have stopped,
-which is checked when it is sent, and used when it arrives.
+The specification proves that at most one pod of an identity (here, a pod name) runs at a time, provided that a pod stays in the
+API until its kubelet has stopped it. In the mapping (see abstraction.py), a pod runs while its machine has containers of it.
+
+A kubelet's final DELETE of a pod asserts that the containers have stopped. That is checked in the step that sends the request,
+and assumed in the step of the API server that receives it.
 """
 
 from __future__ import annotations
@@ -65,13 +68,16 @@ class Kubelets(OfStore):
         if is_marked(write):
             yield "delete", pod
         if write.new is None:
-            yield ("confirm", pod | {"k": node}) if node or write.actor == KUBELET else ("remove_unbound", pod)
+            if node or write.actor == KUBELET:
+                yield "confirm", pod | {"k": node}
+            else:
+                yield "remove_unbound", pod
 
     def covers(self, program: Program) -> bool:
         return isinstance(program, Manager) and isinstance(program.outside, Machines)
 
     def explain_other(self, taken: Transition) -> Explained:
-        """The step of a kubelet, with what its request states."""
+        """Map a step of a kubelet, with the facts that its request asserts."""
         _, before, cause, (after, sends, *_) = taken
         state = before.before if isinstance(before, Suspended) else before
         if not isinstance(state, Managing) or not isinstance(state.outside, MachineState):
@@ -84,10 +90,10 @@ class Kubelets(OfStore):
                 restarts = [(RESTARTS[cause.name], {"k": kubelet}) for kubelet, _ in ran[:1]]
                 return Explained.of({spec.runs: ran}, restarts, {spec.runs: runs})
             return _of_machine(ran, runs)
-        requests = [each.body.request for each in sends if isinstance(each.body, Asked)]
-        sent = next((each for each in requests if isinstance(each, Sent)), None)
+        requests = [message.body.request for message in sends if isinstance(message.body, Asked)]
+        sent = next((request for request in requests if isinstance(request, Sent)), None)
         claims = _stated(sent)
-        running = {each.uid for each in state.outside.running(sent.now)} if sent else set()
+        running = {pod.uid for pod in state.outside.running(sent.now)} if sent else set()
         stops = [("stop", {"k": kubelet, "p": pod}) for _, (kubelet, pod) in claims if pod not in running]
         return Explained.of({}, stops, {})._replace(claims=claims)
 
@@ -100,7 +106,10 @@ class Kubelets(OfStore):
 
 
 def _of_machine(ran: Sequence[tuple[str, str]], runs: Sequence[tuple[str, str]]) -> Explained:
-    """The end of a kubelet's step. Only it removes the pods that it starts, as the specification assumes."""
+    """Map the (kubelet, pod) pairs that ran before a step and run after it to starts and stops.
+
+    As the specification assumes, only the kubelet removes the pods that it starts.
+    """
     started = [pair for pair in runs if pair not in ran]
     calls = [("stop", {"k": kubelet, "p": pod}) for kubelet, pod in ran if (kubelet, pod) not in runs]
     calls += [(action, {"k": kubelet, "p": pod}) for kubelet, pod in started for action in ("observe", "run")]
@@ -114,7 +123,7 @@ def _of_machine(ran: Sequence[tuple[str, str]], runs: Sequence[tuple[str, str]])
 
 
 def _stated(sent: Sent | None) -> Facts:
-    """What a request states: a kubelet deletes a pod by its UID when its containers have stopped."""
+    """Return what a request asserts: a kubelet deletes a pod by its UID only when its containers have stopped."""
     if sent is None or sent.method != "DELETE" or not sent.agent.startswith(f"{KUBELET}/"):
         return frozenset()
     pod = at(json.loads(sent.body), "preconditions", "uid")

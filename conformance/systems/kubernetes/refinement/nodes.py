@@ -1,7 +1,10 @@
-"""Nodes that fall silent, in the terms of models/nodes.py.
+"""The refinement mapping from the node lifecycle controller to models/nodes.py.
 
-The map supposes a controller that sees each renewal of a Lease at once. So a node may be declared silent only if it has really
-been silent for the grace period, whatever the explored controller has seen. That is more than the specification demands.
+The specification proves that a node which renews its Lease in time is not evicted. The mapping (see abstraction.py) turns Lease
+updates into renewals, steps of the clock into passing time, and Ready=Unknown into an eviction.
+
+It assumes a controller that observes each renewal immediately. So a node may be declared unreachable only if it has really sent
+no heartbeat for the grace period, whatever the explored controller has cached. That is stricter than the specification.
 """
 
 from __future__ import annotations
@@ -30,14 +33,14 @@ from kubeproof.models import nodes as spec
 
 
 class Renewal(NamedTuple):
-    """A renewal of the Lease of a node, at a time in seconds since the beginning."""
+    """A renewal of a node's Lease, at a time in seconds since the start."""
 
     node: str
     time: int
 
 
 class Nodes(OfStore):
-    """A node is evicted when it is declared silent: its taints and the deletion of its pods follow from that."""
+    """A node counts as evicted once it is declared unreachable: its taints and the deletion of its pods follow from that."""
 
     specification = spec.nodes
     kinds = ("leases", "nodes")
@@ -63,14 +66,14 @@ class Nodes(OfStore):
     def state(self) -> Tuples:
         renewals = self._renewals
         now = self._now
-        heard = dict.fromkeys(self.fixed()[spec.Node], 0) | dict(sorted(renewals))
+        last_renewed = dict.fromkeys(self.fixed()[spec.Node], 0) | dict(sorted(renewals))
         return {
             spec.leads: [()] if self._leads else [],
             spec.evicted: self._evicted,
             spec.stored: renewals,
             spec.seen: renewals,
             spec.age: [] if now is None else [(renewal, now - renewal.time) for renewal in renewals],
-            spec.silence: [] if now is None else [(node, now - time) for node, time in heard.items()],
+            spec.silence: [] if now is None else [(node, now - time) for node, time in last_renewed.items()],
         }
 
     def follow(self, writes: Sequence[Write], step: Served) -> Iterator[Proposal]:
@@ -83,7 +86,8 @@ class Nodes(OfStore):
     def explain(self, write: Write) -> Iterator[Proposal]:
         if (renewal := _renewal_in(write.value)) and renewal not in self._renewals:
             self._renewals.add(renewal)
-            yield from (("renew", {"r": renewal}), ("observe", {"r": renewal}))
+            yield "renew", {"r": renewal}
+            yield "observe", {"r": renewal}
         if condition(write.old, "Ready").get("status") != condition(write.new, "Ready").get("status") == "Unknown":
             self._evicted.add(name(write.value))
             yield "evict", {"n": name(write.value)}
@@ -92,7 +96,7 @@ class Nodes(OfStore):
         return isinstance(program, Clock)
 
     def explain_other(self, taken: Transition) -> Explained:
-        """Time passes. All renewals were observed, as the mapping supposes."""
+        """Map a step of the clock. All renewals count as observed, as the mapping assumes."""
         _, before, _, (after, *_) = taken
         if not isinstance(before, int) or not isinstance(after, int):
             return STUTTER

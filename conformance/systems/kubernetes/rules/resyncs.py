@@ -1,6 +1,11 @@
-"""The rule against lost wake-ups and dropped requeues, with the changes that the release itself leaves to a resync.
+"""The rule that finds lost wake-ups and dropped requeues in controllers.
 
-The sources are the event handlers of Kubernetes 1.34, in the files below pkg/controller.
+If a controller lacks an event handler or forgets to requeue a key, no write is wrong: the right one just never comes. To detect
+that, scripted/resyncs.py reconciles every object once more when all controllers are idle. Any change that this would make is
+`Overdue`, and violates the rule.
+
+Kubernetes itself leaves a few changes to a resync, and RELEASED_GAPS excuses these. Their sources are the event handlers of
+Kubernetes 1.34, in the files below pkg/controller.
 """
 
 from __future__ import annotations
@@ -17,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import RESYNC, SCRIPT, 
 
 
 class Overdue(NamedTuple):
-    """The first change that a pass would make, now or after some seconds, although no event or timer will start that pass."""
+    """The first change that a reconcile would make, now or `after_s` later, although no event or timer will trigger it."""
 
     actor: str
     change: Write | str

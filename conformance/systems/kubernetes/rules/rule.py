@@ -1,4 +1,11 @@
-"""How a rule is declared, and what it returns. CONTRIBUTING.md has an example."""
+"""The decorators that declare a rule, and the values that a rule returns. CONTRIBUTING.md has an example.
+
+A rule is one guarantee of Kubernetes, written as a function. `@on("pods", when=BINDS, ...)` declares a safety rule, which is
+called with each matching write and the history up to it. `@converged(...)` declares a rule about the final state, once the
+controllers have nothing left to do. The function's name is the rule's id, and its docstring is shown to users.
+
+A rule returns a `Finding`: True if it holds, a `Violation` if not, and None if it does not apply.
+"""
 
 from __future__ import annotations
 
@@ -9,18 +16,36 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import Object
 from kubeproof.conformance.systems.kubernetes.objects.history import History
 from kubeproof.impl.apiserver.messages import Request
 
+# ---- what a rule is checked on, besides the writes of single kinds
+
 WRITE = "write"
-"""Stands for the writes of all kinds."""
-CONVERGED, RESPONSE, FORBIDDEN = "converged", "response", "forbidden"
-"""What rules are checked on, besides writes and changes in the CLOUD: the state in which nothing is due, the Outcome of each
-request of the user that is not forbidden, and that of a request that must not change anything."""
+"""A write of any kind."""
+CONVERGED = "converged"
+"""The state in which no component has anything left to do."""
+RESPONSE = "response"
+"""The Outcome of a user's request that is not forbidden."""
+FORBIDDEN = "forbidden"
+"""The Outcome of a request that must not change anything."""
 RESYNC = "resync"
-"""The event of a script after which no process has work, and no watch is delayed."""
-CLOUD, MACHINES, CACHES, FLAGS, BODIES, SCRIPT = "cloud", "machines", "caches", "flags", "bodies", "script"
-"""What a rule may need besides objects: the optional parts of a history, the bodies and headers of requests, or a script. That
-is so if it relies on the webhooks of its script, or on all earlier writes."""
+"""A moment in a script at which no process has work, and no watch is delayed."""
+
+# ---- what a rule may need besides stored objects. It runs only where all its needs are available.
+
+CLOUD = "cloud"
+"""The state of the simulated cloud. A rule can also be checked on each change of it."""
+MACHINES = "machines"
+"""The simulated machines, with their containers."""
+CACHES = "caches"
+"""The informer caches of the controller managers."""
+FLAGS = "flags"
+"""The command-line flags of the components."""
+BODIES = "bodies"
+"""The bodies and headers of requests."""
+SCRIPT = "script"
+"""A script of scripted/, because the rule relies on its setup, such as its webhooks, or on all earlier writes."""
 REFERENCE = "reference"
-"""The need of a rule whose guarantee only the reference gives, in scripts and simulations."""
+"""The reference implementation, in scripts and simulations, because Kubernetes itself does not give the guarantee."""
+
 DOCS = "https://kubernetes.io/docs/"
 
 
@@ -34,7 +59,7 @@ class Outcome(NamedTuple):
 
 
 class Violation(NamedTuple):
-    """What a rule has expected of an object, and what it got. Without `about` that is the written object."""
+    """A failed check: what the rule expected, and what it got. It is falsy. `about` defaults to the written object."""
 
     expected: str
     got: object
@@ -48,13 +73,13 @@ Finding = Violation | Literal[True] | None
 """True if a rule is kept, and None where it does not apply, so that a run which never tests it is noticed."""
 
 
-def expect(is_so: object, expected: str, got: object, about: Object | None = None) -> Finding:
-    """Return that a rule is kept if something is so, and otherwise its violation."""
-    return True if is_so else Violation(expected, got, about)
+def expect(holds: object, expected: str, got: object, about: Object | None = None) -> Finding:
+    """Return True if the condition holds, and otherwise a Violation."""
+    return True if holds else Violation(expected, got, about)
 
 
 def any_of(findings: Iterable[Finding]) -> Finding:
-    """Return that a rule is kept if it is in one of several possible cases, and otherwise the first violation."""
+    """Return True if the rule holds in any of several possible cases, and otherwise the first violation, if there is one."""
     first = None
     for finding in findings:
         if finding:
@@ -65,7 +90,7 @@ def any_of(findings: Iterable[Finding]) -> Finding:
 
 
 def each_of(findings: Iterable[Finding]) -> Finding:
-    """Return the first violation among the findings about several objects, or else whether the rule applies to one."""
+    """Combine the findings about several objects: return the first violation, else True if the rule applied, else None."""
     applied = [finding for finding in findings if finding is not None]
     return min(applied, key=bool, default=None)
 
@@ -120,5 +145,5 @@ def converged(*reads: str, needs: Collection[str] = (), source: str) -> Callable
 
 
 def _set(names: Collection[str]) -> tuple[str, ...]:
-    """A single name stands for itself."""
+    """Return names as a tuple. A single name may be given as a string."""
     return (names,) if isinstance(names, str) else tuple(names)

@@ -1,4 +1,9 @@
-"""Rules about volumes and their claims."""
+"""Rules about PersistentVolumes and their claims: binding, reclaiming, in-use protection, provisioning and resizing.
+
+A binding takes two writes, one to the volume and one to the claim, by controllers whose caches may be stale. A mistake gives a
+pod the data of another, or deletes data that is in use. Each decorated function is one rule (see rule.py). The rules about
+disks check the storage driver of the reference's simulated cloud, and run only in scripts.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,7 @@ ATTACHMENTS = "volumeattachments"
 BINDER = "persistent-volume-binder"
 RESIZER = "external-resizer"
 DRIVER = "disk.kubeproof.io"
-"""The provisioner of the reference's cloud. Logs do not tell those of real clouds from users."""
+"""The provisioner of the reference's cloud. In logs, the provisioners of real clouds cannot be told from users."""
 PAGE = "concepts/storage/persistent-volumes/"
 on_binding = partial(on, when=UPDATES, source=f"{PAGE}#binding")
 on_disk = partial(on, VOLUMES, needs=SCRIPT, source="concepts/storage/dynamic-provisioning/")
@@ -78,7 +83,10 @@ def satisfies(volume: Object, claim: Object) -> bool:
 
 
 def _may_get(claim: Object, volume: Object) -> bool:
-    """The binder checks nothing if the two name each other, or if the claim was restored as bound (pv_controller.go)."""
+    """Whether the binder may give a volume to a claim.
+
+    It checks nothing if the two name each other, or if the claim was restored as bound (pv_controller.go).
+    """
     if at(claim, "spec", "volumeName") == name(volume):
         reserved_for = at(volume, "spec", "claimRef", "name")
         if reserved_for == name(claim) or (bound_volume(claim) and not reserved_for):
@@ -133,7 +141,10 @@ def data_is_retained(write: Write, history: History) -> Finding:
 
 
 def _uses(pod: Object, claim: Object) -> bool:
-    """An ephemeral volume counts only for its own pod, until that has shut down (pvc_protection_controller.go)."""
+    """Whether a bound pod uses a claim.
+
+    An ephemeral volume counts only for its own pod, until that has shut down (pvc_protection_controller.go).
+    """
     if not node_of(pod) or name(claim) not in claims(pod):
         return False
     is_named = any(at(volume, "persistentVolumeClaim", "claimName") == name(claim) for volume in pod["spec"]["volumes"])
@@ -158,7 +169,9 @@ def bindings_are_mutual(history: History) -> Finding:
     """A claim is Bound only while its volume names it. If its class waits for a pod, it gets no volume that it does not name
     while no scheduler runs. Otherwise its pod may never reach the volume."""
     objects = history.objects
-    for claim in (found for found in objects.all(CLAIMS) if at(found, "status", "phase") == "Bound"):
+    for claim in objects.all(CLAIMS):
+        if at(claim, "status", "phase") != "Bound":
+            continue
         volume = objects.get(VOLUMES, bound_volume(claim))
         if claimant(volume) != uid(claim):
             return Violation("a volume that names it", bound_volume(claim), claim)
@@ -175,14 +188,18 @@ def disks_suit_their_claim(write: Write, history: History) -> Finding:
     volume = write.value
     objects = history.objects
     claim = history.versions(CLAIMS, claimant(volume))[-1]
-    class_ = objects.get("storageclasses", _class_of(claim)) or {}
+    storage_class = objects.get("storageclasses", _class_of(claim)) or {}
     (zone,) = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"][0]["values"]
-    allowed = [term["matchLabelExpressions"][0]["values"] for term in items(class_, "allowedTopologies")]
+    allowed = [term["matchLabelExpressions"][0]["values"] for term in items(storage_class, "allowedTopologies")]
     selected = objects.get("nodes", _annotation(claim, "volume.kubernetes.io/selected-node"))
-    is_near = labels(selected).get(ZONE) == zone or class_["volumeBindingMode"] == "Immediate"
-    if not is_near or not all(zone in zones for zones in allowed):
+    is_in_node_zone = labels(selected).get(ZONE) == zone or storage_class["volumeBindingMode"] == "Immediate"
+    if not is_in_node_zone or not all(zone in zones for zones in allowed):
         return Violation("a zone that the class and the selected node allow", zone)
-    is_own = class_["provisioner"] == DRIVER and class_["reclaimPolicy"] == _policy(volume) and _class_of(volume) == name(class_)
+    is_own = (
+        storage_class["provisioner"] == DRIVER
+        and storage_class["reclaimPolicy"] == _policy(volume)
+        and _class_of(volume) == name(storage_class)
+    )
     is_only = sum(claimant(other) == uid(claim) for other in objects.all(VOLUMES)) == 1
     is_suited = is_own and is_only and items(claim, "spec", "accessModes") == ["ReadWriteOnce"] and satisfies(volume, claim)
     return expect(is_suited, "one disk as its spec and its class demand", volume["spec"], claim)
@@ -225,8 +242,8 @@ def claims_are_provisioned(history: History) -> Finding:
     """A claim for one node gets a disk, if it is of a class of the reference's driver that does not wait for a pod.
     Otherwise its pod never starts."""
     for claim in history.objects.all(CLAIMS):
-        class_ = history.objects.get("storageclasses", _class_of(claim)) or {}
-        is_due = (class_.get("provisioner"), class_.get("volumeBindingMode")) == (DRIVER, "Immediate")
+        storage_class = history.objects.get("storageclasses", _class_of(claim)) or {}
+        is_due = (storage_class.get("provisioner"), storage_class.get("volumeBindingMode")) == (DRIVER, "Immediate")
         if is_due and items(claim, "spec", "accessModes") == ["ReadWriteOnce"] and not bound_volume(claim):
             return Violation("a volume", "none", claim)
     return True
