@@ -1,4 +1,12 @@
-"""Judges recorded answers of an API server: sends the same requests to the reference, and compares the answers."""
+"""Checks a recording of a real API server: replays its HTTP requests on the reference and compares the responses.
+
+`kubeproof check` uses this for files of the format `kubernetes-answers` with `"of": "api"`, which `kubeproof record` writes.
+Both responses are normalized (normal_form.py) and compared up to a renaming of UIDs and resource versions (comparison.py). The
+first difference is the violation.
+
+Where Kubernetes allows several responses, the reference follows the recorded choice. For example, a list with a
+`resourceVersion` may be served from a stale watch cache.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +50,7 @@ class ApiHeader(Header):
 
 
 class Exchange(Struct):
-    """A line: a request with its answer, the end of an open watch, a compaction or a restart."""
+    """A line of the recording: a request with its response, the end of an open watch, a compaction or a restart."""
 
     i: int
     method: str = ""
@@ -61,13 +69,13 @@ class Exchange(Struct):
 
 
 class OpenWatch(NamedTuple):
-    """`version` is that of the bookmark after the initial events, if it may be any of several."""
+    """A watch on the reference. `version` is the allowed range, if any, for the bookmark after the initial events."""
 
     watch: Watch
     version: VersionBetween | None
 
     def events(self, now: str) -> list[dict[str, Any]]:
-        """Take the events that the watch has shown."""
+        """Return the events that the watch has delivered since the last call."""
         return [self._in_any_version(event)._asdict() for event in self.watch.take(now)]
 
     def _in_any_version(self, event: Event) -> Event:
@@ -78,7 +86,7 @@ class OpenWatch(NamedTuple):
 
 
 class ApiChecker(ComparingChecker):
-    """Judges the answers in order. `events` counts those that are accepted."""
+    """Checks the responses in order. `events` counts the accepted lines."""
 
     def __init__(self, authorization: Authorization = "AlwaysAllow") -> None:
         super().__init__(SAME_ANSWERS, "the trace has no response")
@@ -91,7 +99,7 @@ class ApiChecker(ComparingChecker):
         self._comparison = Comparison()
 
     def take(self, line: int, exchange: Exchange) -> None:
-        """Judge an answer. Raises OtherAnswer or CannotBeJudged."""
+        """Replay and check one line. Raises OtherAnswer or CannotBeJudged."""
         if exchange.i != self.events:
             raise CannotBeJudged(f"i: expected {self.events}, the number of the request, got {exchange.i}")
         if exchange.compact is not None:
@@ -99,17 +107,17 @@ class ApiChecker(ComparingChecker):
         elif exchange.restart:
             self._server.restart()
         elif exchange.close or exchange.method:
-            code, answer = self._closed(exchange.close) if exchange.close else self._answered(exchange)
-            self._answers[exchange.i] = answer
-            self._compare(line, exchange, code, answer)
+            code, response = self._closed(exchange.close) if exchange.close else self._answered(exchange)
+            self._answers[exchange.i] = response
+            self._compare(line, exchange, code, response)
         else:
             raise CannotBeJudged("expected method, close, compact or restart")
         self.events += 1
 
-    def _compare(self, line: int, exchange: Exchange, code: int, answer: Any) -> None:
+    def _compare(self, line: int, exchange: Exchange, code: int, response: Any) -> None:
         if exchange.code is UNSET:
             raise CannotBeJudged("code: expected the HTTP status of the response")
-        difference = self._comparison.difference(normal_form(answer), _normal_form(exchange.answer), "answer")
+        difference = self._comparison.difference(normal_form(response), _normal_form(exchange.answer), "answer")
         if code != exchange.code:
             difference = Difference("code", code, exchange.code)
         if difference:
@@ -117,12 +125,17 @@ class ApiChecker(ComparingChecker):
         self.has_compared = True
 
     def _answered(self, exchange: Exchange) -> tuple[int, Any]:
-        """The answer of the reference. What an open watch shows is compared when it is closed."""
+        """Return the reference's status and body. The events of an open watch are compared when it is closed."""
         try:
             path, headers, body = filled([exchange.path, exchange.headers, exchange.body], self._answers)
         except NothingThere as problem:
             raise CannotBeJudged(str(problem)) from None
-        data = b"" if body in (UNSET, None) else body.encode() if isinstance(body, str) else json.dumps(body).encode()
+        if body in (UNSET, None):
+            data = b""
+        elif isinstance(body, str):
+            data = body.encode()
+        else:
+            data = json.dumps(body).encode()
         request = Request.to(exchange.method, path, {"Accept": JSON} | headers, data)
         if is_yaml(request.headers.get("content-type", JSON)):
             with suppress(NotYaml):  # the server rejects it
@@ -142,26 +155,30 @@ class ApiChecker(ComparingChecker):
             return response.code, None
         return response.code, watch.events(self._clock())
 
-    def _in_any_version(self, request: Request, answer: Any, recorded: Any) -> Any:
-        """The list as the recorded one, if that is right: it may be old, or have a newer version than its last change."""
+    def _in_any_version(self, request: Request, body: Any, recorded: Any) -> Any:
+        """Adapt a list of the reference to the version of the recorded list, as far as the request allows.
+
+        A list that need only be "not older than" a version may be stale, or carry a later version than its last change.
+        """
         target = self._server.api.directory.target(request.path)
-        if target is None or target.name or "metadata" not in answer or answer["kind"] == "Status":
-            return answer
+        if target is None or target.name or "metadata" not in body or body["kind"] == "Status":
+            return body
         version = self._version(request)
         if version is None or is_exact(list_options(request.query, target.kind.strategy)):
-            return answer
+            return body
         wanted = int(request.query["resourceVersion"])
-        seen = self._comparison.newest(str(at(recorded, "metadata", "resourceVersion")))
-        if max(wanted, 1) <= seen < version.least:
+        recorded_version = self._comparison.newest(str(at(recorded, "metadata", "resourceVersion")))
+        if max(wanted, 1) <= recorded_version < version.least:
+            # The recorded list is stale, but not older than requested. Read that same state from the reference.
             limit = request.query.get("limit", "0") if wanted else "0"
-            old = {"resourceVersion": str(seen), "resourceVersionMatch": "Exact", "limit": limit}
-            response = self._server.handle(request._replace(query={**request.query, **old}))
+            exact_query = {"resourceVersion": str(recorded_version), "resourceVersionMatch": "Exact", "limit": limit}
+            response = self._server.handle(request._replace(query={**request.query, **exact_query}))
             if response.code == 200:
                 return response.body
-        return answer | {"metadata": answer["metadata"] | {"resourceVersion": version}}
+        return body | {"metadata": body["metadata"] | {"resourceVersion": version}}
 
     def _version(self, request: Request) -> VersionBetween | None:
-        """Any version that is not older than the wanted one: caches of real servers do not always have the newest one."""
+        """Return the versions that a current list may carry. A real watch cache does not always know the latest revision."""
         wanted = request.query.get("resourceVersion")
         target = self._server.api.directory.target(request.path)
         if not wanted or target is None:
@@ -176,7 +193,7 @@ class ApiChecker(ComparingChecker):
 
 
 def _with_any_suffix(status: Any, recorded: Any, sent: dict[str, Any]) -> Any:
-    """A Status with the recorded name of a rejected object, if both servers have generated its name."""
+    """Return the Status of a rejected object with the recorded name, if both servers have generated its name."""
     match sent, status, recorded:
         case {"metadata": {"generateName": str(prefix)}}, {"details": {"name": str(own)}}, {"details": {"name": str(seen)}}:
             generated = re.compile(re.escape(prefix) + PATTERNS["suffix"])
@@ -186,7 +203,7 @@ def _with_any_suffix(status: Any, recorded: Any, sent: dict[str, Any]) -> Any:
 
 
 def _normal_form(recorded: Any) -> Any:
-    """Recordings are in normal form already, except for what people edit. What is no answer of a server stays as it is."""
+    """Normalize a recorded response again, since users may edit recordings. A malformed one is returned unchanged."""
     try:
         return normal_form(recorded)
     except (AttributeError, LookupError, TypeError, ValueError):

@@ -1,4 +1,8 @@
-"""Request bodies as recordings show them."""
+"""Stores the body of an HTTP request in a JSON trace, and restores exactly the same bytes.
+
+The trace of `kubeproof serve` must be replayable, and should be readable. So a body is stored in the most readable form that is
+lossless: as a JSON value, else as a string, else (for protobuf) as `{"base64": ...}`.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,7 @@ BASE64 = "base64"
 
 
 def shown_body(body: bytes) -> Any:
-    """A body in a recording: the first of JSON value, text and base64 of which `sent_body` makes the same bytes."""
+    """Return the first of JSON value, text and base64 from which `sent_body` restores the same bytes."""
     try:
         value = msgspec.json.decode(body)
         if sent_body(value) == body:
@@ -23,8 +27,8 @@ def shown_body(body: bytes) -> Any:
     return text if text.encode() == body else {BASE64: b64encode(body).decode()}
 
 
-def sent_body(shown: Any) -> bytes:
-    """The body that a recording shows. Raises ValueError."""
-    if isinstance(shown, dict) and shown.keys() == {BASE64}:
-        return b64decode(str(shown[BASE64]), validate=True)
-    return shown.encode() if isinstance(shown, str) else msgspec.json.encode(shown)
+def sent_body(stored: Any) -> bytes:
+    """Return the bytes of a body that is stored in a trace. Raises ValueError."""
+    if isinstance(stored, dict) and stored.keys() == {BASE64}:
+        return b64decode(str(stored[BASE64]), validate=True)
+    return stored.encode() if isinstance(stored, str) else msgspec.json.encode(stored)

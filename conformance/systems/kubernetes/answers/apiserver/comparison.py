@@ -1,7 +1,11 @@
-"""Compares recorded answers with those of the reference. What a server chooses freely corresponds one to one.
+"""Compares a recorded API response with the reference's, up to a consistent renaming of nondeterministic values.
 
-Recordings show the choices as numbers: `<uid 2>`, `<suffix 1>`, `<ip 1>`, `<port 1>`; a version as `v5`, and the version of a
-list, which has seen v5 and not v6, as `v5+`.
+Two correct servers choose different UIDs, name suffixes, cluster IPs and node ports. A recording has placeholders for them:
+`<uid 2>`, `<suffix 1>`, `<ip 1>`, `<port 1>`. `Comparison` binds each placeholder to the reference's value on first use, and
+requires that the mapping stays one-to-one.
+
+Resource versions need only be in the same order on both sides. A recording has `v5` for the fifth version of any object, and
+`v5+` for the version of a list that includes v5 but not v6.
 """
 
 from __future__ import annotations
@@ -25,7 +29,7 @@ VERSION = re.compile(r"v(\d+)(\+?)")
 
 
 class Difference(NamedTuple):
-    """`field` is a path such as items[0].metadata.name."""
+    """A mismatch between the reference (`expected`) and the recording (`seen`), at a path such as items[0].metadata.name."""
 
     field: str
     expected: Any
@@ -33,7 +37,7 @@ class Difference(NamedTuple):
 
 
 class Described(str):
-    """Words for people in the place of a value."""
+    """A description that stands in for a value in a message, and is printed without quotes."""
 
     __slots__ = ()
 
@@ -42,19 +46,19 @@ MISSING = Described("nothing")
 
 
 def shown(value: Any) -> str:
-    """One side of a difference, for people."""
+    """Format one side of a difference for a message."""
     return str(value) if isinstance(value, Described) else json.dumps(value)
 
 
 class VersionBetween(str):
-    """A version of a list that may be any from `least` on. The text is the greatest one."""
+    """The range of resource versions that a list may carry: from `least` up to the value of the string."""
 
     __slots__ = ("least",)
     least: int
 
     @classmethod
     def of(cls, least: int, most: int) -> VersionBetween:
-        """Any version from one to the other."""
+        """Return the range from `least` to `most`, inclusive."""
         version = cls(most)
         version.least = least
         return version
@@ -67,81 +71,95 @@ class Comparison:
         self._numbers: dict[tuple[str, str], str] = {}
         self._choices: dict[tuple[str, str], str] = {}
         self._versions: list[tuple[int, int]] = []
+        """Sorted pairs of corresponding positions: (in the recording, in the reference).
 
-    def difference(self, expected: Any, seen: Any, field: str = "") -> Difference | None:
-        """The first difference between an answer of the reference and the recorded one, both in normal form."""
-        if isinstance(expected, dict) and isinstance(seen, dict):
-            for name in sorted(expected.keys() | seen.keys()):
+        Version n has position 2n as the version of an object, and 2n + 1 as that of a list, which lies between two objects.
+        """
+
+    def difference(self, expected: Any, recorded: Any, field: str = "") -> Difference | None:
+        """Return the first difference between a response of the reference and the recorded one, both in normal form."""
+        if isinstance(expected, dict) and isinstance(recorded, dict):
+            for name in sorted(expected.keys() | recorded.keys()):
                 inner = f"{field}.{name}" if field else name
-                if found := self.difference(expected.get(name, MISSING), seen.get(name, MISSING), inner):
+                if found := self.difference(expected.get(name, MISSING), recorded.get(name, MISSING), inner):
                     return found
             return None
-        if isinstance(expected, list) and isinstance(seen, list):
-            for number, pair in enumerate(zip_longest(expected, seen, fillvalue=MISSING)):
+        if isinstance(expected, list) and isinstance(recorded, list):
+            for number, pair in enumerate(zip_longest(expected, recorded, fillvalue=MISSING)):
                 if found := self.difference(*pair, f"{field}[{number}]"):
                     return found
             return None
-        if type(expected) is type(seen) and expected == seen:
+        if type(expected) is type(recorded) and expected == recorded:
             return None
-        if isinstance(seen, str) and isinstance(expected, str | int):
-            version = VERSION.fullmatch(seen) if field.endswith("resourceVersion") else None
-            if isinstance(expected, VersionBetween) and version:
-                if self._may_be_same_version(expected, version):
-                    return None
-            elif self._is_same_version(str(expected), version) if version else self._is_same_choice(str(expected), seen):
+        if isinstance(recorded, str) and isinstance(expected, str | int):
+            version = VERSION.fullmatch(recorded) if field.endswith("resourceVersion") else None
+            if version is None:
+                is_match = self._is_same_choice(str(expected), recorded)
+            elif isinstance(expected, VersionBetween):
+                is_match = self._may_be_same_version(expected, version)
+            else:
+                is_match = self._is_same_version(str(expected), version)
+            if is_match:
                 return None
-        return Difference(field, expected, seen)
+        return Difference(field, expected, recorded)
 
-    def newest(self, seen: str) -> int:
-        """The newest version of the reference that may be the recorded one of a list; 0 if that is not known."""
-        version = VERSION.fullmatch(seen)
+    def newest(self, recorded: str) -> int:
+        """Return the latest version of the reference that may correspond to that of a recorded list, or 0 if unknown."""
+        version = VERSION.fullmatch(recorded)
         if version is None:
             return 0
         end = bisect_left(self._versions, (2 * int(version[1]) + 2,))
         return (self._versions[end][1] - 2) // 2 if end < len(self._versions) else 0
 
-    def _is_same_choice(self, expected: str, seen: str) -> bool:
-        """The recorded text is a pattern, in which numbers stand for choices. Ports are numbers themselves."""
-        chosen = CHOSEN.findall(seen)
-        if not chosen:
+    def _is_same_choice(self, expected: str, recorded: str) -> bool:
+        """Whether the reference's text matches the recorded one, whose placeholders act as variables of a pattern."""
+        placeholders = CHOSEN.findall(recorded)
+        if not placeholders:
             return False
-        literals = CHOSEN.split(seen)[::3]
+        literals = CHOSEN.split(recorded)[::3]
         pattern = re.escape(literals[0])
-        for (sort, _), literal in zip(chosen, literals[1:], strict=True):
+        for (sort, _), literal in zip(placeholders, literals[1:], strict=True):
             pattern += PATTERNS[sort] + re.escape(literal)
         found = re.fullmatch(pattern, expected)
         if found is None:
             return False
-        return all(self._corresponds(sort, choice, number) for (sort, number), choice in zip(chosen, found.groups(), strict=True))
+        return all(
+            self._corresponds(sort, choice, number) for (sort, number), choice in zip(placeholders, found.groups(), strict=True)
+        )
 
     def _corresponds(self, sort: str, choice: str, number: str) -> bool:
+        """Bind a placeholder to a value of the reference. Return False if either is already bound otherwise."""
         return (
             self._numbers.setdefault((sort, choice), number) == number
             and self._choices.setdefault((sort, number), choice) == choice
         )
 
-    def _may_be_same_version(self, expected: VersionBetween, seen: re.Match[str]) -> bool:
-        """Whether one of the versions has the same place among all others."""
-        place = 2 * int(seen[1]) + 1
-        newest = 2 * int(expected) + 1
-        begin = bisect_left(self._versions, (place,))
-        end = bisect_left(self._versions, (place + 1,))
-        before = self._versions[begin - 1][1] if begin else 0
-        after = self._versions[end][1] if end < len(self._versions) else newest
-        return bool(seen[2]) and max(2 * expected.least + 1, before) <= min(newest, after)
+    def _may_be_same_version(self, expected: VersionBetween, recorded: re.Match[str]) -> bool:
+        """Whether some version in the range is ordered among the known versions as the recorded one is."""
+        position = 2 * int(recorded[1]) + 1
+        latest = 2 * int(expected) + 1
+        start = bisect_left(self._versions, (position,))
+        end = bisect_left(self._versions, (position + 1,))
+        before = self._versions[start - 1][1] if start else 0
+        after = self._versions[end][1] if end < len(self._versions) else latest
+        return bool(recorded[2]) and max(2 * expected.least + 1, before) <= min(latest, after)
 
-    def _is_same_version(self, expected: str, seen: re.Match[str]) -> bool:
-        """Whether the version has the same place among all others. That of a list lies between two versions of objects."""
+    def _is_same_version(self, expected: str, recorded: re.Match[str]) -> bool:
+        """Whether both versions are ordered alike among the known versions. If so, remember that they correspond."""
         if not expected.isdigit():
             return False
-        is_of_list = bool(seen[2])
-        pair = (2 * int(seen[1]) + is_of_list, 2 * int(expected) + is_of_list)
-        at = bisect_left(self._versions, pair)
-        if at < len(self._versions) and self._versions[at] == pair:
+        is_of_list = bool(recorded[2])
+        offset = 1 if is_of_list else 0
+        pair = (2 * int(recorded[1]) + offset, 2 * int(expected) + offset)
+        index = bisect_left(self._versions, pair)
+        if index < len(self._versions) and self._versions[index] == pair:
             return True
-        for other in self._versions[max(at - 1, 0) : at + 1]:
-            is_same_place = other[0] == pair[0] and is_of_list
-            if not is_same_place and (other[0] < pair[0], other[0] > pair[0]) != (other[1] < pair[1], other[1] > pair[1]):
+        for other in self._versions[max(index - 1, 0) : index + 1]:
+            if is_of_list and other[0] == pair[0]:
+                continue  # Lists with different versions may lie between the same two objects.
+            recorded_order = (other[0] < pair[0], other[0] > pair[0])
+            reference_order = (other[1] < pair[1], other[1] > pair[1])
+            if recorded_order != reference_order:
                 return False
-        self._versions.insert(at, pair)
+        self._versions.insert(index, pair)
         return True

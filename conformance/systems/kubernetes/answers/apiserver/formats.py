@@ -1,4 +1,9 @@
-"""Runs of the API server, and recorded answers of Kubernetes, whose header says `of` which component they are."""
+"""Registers the file formats of API server traces with `kubeproof check`.
+
+There are three: the Run of `kubeproof serve` (run.py), recorded calls of the storage layer (storage.py), and recorded HTTP
+requests (api.py). The last two share the format name `kubernetes-answers` with the recordings of other components, and the
+header's field `of` tells them apart. A checker is imported only when a file needs it, which keeps startup fast.
+"""
 
 from __future__ import annotations
 
@@ -30,12 +35,12 @@ def _header(line: bytes) -> _Header:
 
 
 def is_of(component: str) -> Callable[[bytes], bool]:
-    """The function that recognises recordings of a component."""
+    """Return a predicate that recognises the first line of a component's recordings."""
     return lambda line: (header := _header(line)).format == NAME and header.of == component
 
 
 def remark(line: bytes) -> str:
-    """Other versions have other fields and defaults, so that a difference need not be a mistake."""
+    """Return a note if the recording is of another Kubernetes version, whose fields and defaults may differ legitimately."""
     from kubeproof.impl.apiserver.discovery import VERSION
 
     recorded = str(_header(line).kubernetes or "")

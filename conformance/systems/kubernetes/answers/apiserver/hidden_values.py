@@ -1,6 +1,9 @@
-"""What the replay of a Run with placeholders can tell. It is exact as long as the server only stores and compares the values.
+"""Decides whether a mismatch in the replay of a redacted trace may be caused by the redaction.
 
-Validation and CEL may read them, too. A difference that may come from that is no violation, and nothing behind it is checked.
+`kubeproof serve` replaces confidential values in its trace by placeholders. Replaying such a trace (run.py) is exact as long as
+the API server only stores and compares those values. But validation and CEL expressions can inspect them, and may treat a
+placeholder differently from the true value. A difference that could arise this way is not reported as a violation, and the rest
+of the trace is left unchecked.
 """
 
 from __future__ import annotations
@@ -24,11 +27,11 @@ BUILT_IN = ("/api/", *{f"/apis/{kind.group}/" for kind in KINDS if kind.group})
 class ComparisonWithOmissions(Comparison):
     """Accepts any text where the Run has omitted one."""
 
-    def difference(self, expected: Any, seen: Any, field: str = "") -> Difference | None:
-        """The first difference between a response of the reference and the recorded one."""
-        if seen == OMITTED and isinstance(expected, str):
+    def difference(self, expected: Any, recorded: Any, field: str = "") -> Difference | None:
+        """Return the first difference between a response of the reference and the recorded one."""
+        if recorded == OMITTED and isinstance(expected, str):
             return None
-        return super().difference(expected, seen, field)
+        return super().difference(expected, recorded, field)
 
 
 class HiddenValues:
@@ -56,15 +59,15 @@ class HiddenValues:
         """Whether the true values may give the recorded response. `codes` are those of the two responses, if there are any."""
         if _has_placeholder(difference.seen) and difference.expected is not MISSING and not _has_placeholder(difference.expected):
             return True  # The server has made the value, as the default of an enclosing field or by a policy.
-        is_admitted = request.method != "GET" or bool(request.command)
-        if not (is_admitted and self._has_placeholders):
+        passes_admission = request.method != "GET" or bool(request.command)
+        if not (passes_admission and self._has_placeholders):
             return False
         is_json_patch = content_type(request) == JSON_PATCH
         if self._has_expressions or (is_json_patch and b'"from"' in request.body):  # `copy` and `move` reach any field.
             return True
         # Built-in kinds limit the size of what is sent. Schemas and `test` also read what is stored.
-        is_read = is_json_patch or not request.path.startswith(BUILT_IN) or _sends_placeholder(request)
-        return is_read and INVALID in codes
+        may_inspect_values = is_json_patch or not request.path.startswith(BUILT_IN) or _sends_placeholder(request)
+        return may_inspect_values and INVALID in codes
 
 
 def _sends_placeholder(request: Request) -> bool:

@@ -1,4 +1,8 @@
-"""Reads recorded answers of Kubernetes: a header, and a line for each request."""
+"""Reads a recording in the format `kubernetes-answers`: an NDJSON header, then one line for each request.
+
+The checkers of `kubeproof check` pass in the types of their header and lines. The header may state the number of requests, so
+that a truncated file is rejected instead of passing with fewer checks.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ AnyHeader = TypeVar("AnyHeader", bound=Header)
 
 
 class LineReader(Generic[AnyHeader]):
-    """Reads the lines behind the header as objects of a type."""
+    """Decodes the lines after the header into objects of a given type."""
 
     def __init__(self, path: str, blocks: Iterator[bytes], type_: type, header: type[AnyHeader]) -> None:
         number, line, self._blocks = first_line(blocks)
@@ -35,12 +39,12 @@ class LineReader(Generic[AnyHeader]):
         self._lines = LineDecoder[Any](path, type_, number + 1)
 
     def blocks(self) -> Iterator[tuple[int, Sequence[Any]]]:
-        """The number of a line, and the objects from that line on. Raises InvalidInput if lines are missing at the end."""
+        """Yield batches of objects, each with the number of its first line. Raises InvalidInput if the file is truncated."""
         count = 0
         try:
             for block in self._blocks:
                 for first, objects in self._lines.decode(block):
-                    count += sum(each is not None for each in objects)
+                    count += sum(decoded is not None for decoded in objects)
                     yield first, objects
         except Incomplete:
             raise InvalidInput(self._path, self._lines.line, "expected a whole line, got one that is cut off") from None

@@ -1,6 +1,10 @@
-"""The part of an API server's answers that is compared: no messages for people, nothing that depends on the clock.
+"""Normalizes an API server's responses, so that those of two correct servers can be compared.
 
-What a server chooses freely, such as uids and versions, stays; comparison.py relates it one to one.
+The recorder and the checker both apply it. It removes or masks what may differ legitimately: the wording of errors, timestamps
+and ages, managedFields, build information, tokens, periodic bookmarks, and the discovery entries of all but a fixed set of
+groups and kinds.
+
+UIDs and resource versions are kept, because comparison.py checks that they correspond one-to-one.
 """
 
 from __future__ import annotations
@@ -37,11 +41,11 @@ STREAMS = {"log", "exec", "attach", "portforward", "proxy"}
 
 
 def normal_form(value: Any) -> Any:
-    """Keep what is compared of an answer, or of a part of it."""
+    """Return the normal form of a response, or of a part of one."""
     if isinstance(value, dict):
         return _object(value)
     if isinstance(value, list):
-        return [normal_form(each) for each in value if not _is_plain_bookmark(each)]
+        return [normal_form(item) for item in value if not _is_plain_bookmark(item)]
     return _text(value) if isinstance(value, str) else value
 
 
@@ -53,9 +57,9 @@ def _text(text: str) -> str:
 
 
 def _meta_kind(value: Object) -> str:
-    """The kind of an object that the API server itself makes, such as Status or Table; "" for all others.
+    """Return the kind of an object that the API server itself generates, such as Status or Table, and "" for others.
 
-    Users may give their kinds the same names, and their schemas a property `kind`.
+    The field `kind` alone does not tell: custom kinds may have the same names, and schemas a property `kind`.
     """
     kind = value.get("kind")
     version = str(value.get("apiVersion", "v1"))
@@ -67,8 +71,12 @@ def _object(value: Object) -> Object:
     kind = _meta_kind(value)
     if kind in _DISCOVERY:
         value = _DISCOVERY[kind](value)
-    left_out = {"managedFields"} | ({"message"} if kind == "Status" else set()) | (BUILD if "gitVersion" in value else set())
-    normal = {name: _field(name, each) for name, each in value.items() if name not in left_out}
+    omitted = {"managedFields"}
+    if kind == "Status":
+        omitted.add("message")
+    if "gitVersion" in value:
+        omitted |= BUILD
+    normal = {name: _field(name, child) for name, child in value.items() if name not in omitted}
     if kind == "Table":
         for row in normal.get("rows") or ():
             row["cells"] = [AGE.sub("<age>", cell) if isinstance(cell, str) else cell for cell in row["cells"]]
@@ -82,20 +90,21 @@ def _field(name: str, value: Any) -> Any:
     if name in ("resourceRules", "nonResourceRules") and _are_objects(value):
         return sorted(value, key=partial(json.dumps, sort_keys=True))  # a rules review lists them in the order of a Go map
     if name == "columnDefinitions" and _are_objects(value):
-        return [{field: each for field, each in column.items() if field != "description"} for column in value]
+        return [{field: content for field, content in column.items() if field != "description"} for column in value]
     if name == "metadata" and isinstance(value, dict) and value.get("continue"):
         return normal_form(value | {"continue": "<continue>"})
+    # A field `token` is masked only if it has the three parts of a JWT.
     if name in HIDDEN and isinstance(value, str) and (name != "token" or value.count(".") == 2):
         return HIDDEN[name]
     return normal_form(value)
 
 
 def _are_objects(value: Any) -> bool:
-    return isinstance(value, list) and all(isinstance(each, dict) for each in value)
+    return isinstance(value, list) and all(isinstance(item, dict) for item in value)
 
 
 def _is_plain_bookmark(value: Any) -> bool:
-    """Whether it is an event that only shows a version, which servers send when they like."""
+    """Whether a value is a bookmark that only reports a version. Servers may send these at any time."""
     if not isinstance(value, dict) or value.get("type") != "BOOKMARK" or not isinstance(value.get("object"), dict):
         return False
     metadata = value["object"].get("metadata")
@@ -110,18 +119,18 @@ def _groups(value: Object) -> Object:
 
 
 def _resources(value: Object) -> Object:
-    known = {each["name"] for each in value["resources"] if each["kind"] in KINDS and "/" not in each["name"]}
+    known = {entry["name"] for entry in value["resources"] if entry["kind"] in KINDS and "/" not in entry["name"]}
 
     def is_compared(resource: Object) -> bool:
         name, _, subresource = resource["name"].partition("/")
         return name in known and resource["kind"] in KINDS and subresource not in STREAMS
 
-    return value | {"resources": [each for each in value["resources"] if is_compared(each)]}
+    return value | {"resources": [entry for entry in value["resources"] if is_compared(entry)]}
 
 
 def _aggregated(value: Object) -> Object:
-    groups = [each for each in value["items"] if each["metadata"].get("name", "") in GROUPS]
-    return value | {"items": [each | {"versions": [*map(_version, each["versions"])]} for each in groups]}
+    groups = [group for group in value["items"] if group["metadata"].get("name", "") in GROUPS]
+    return value | {"items": [group | {"versions": [*map(_version, group["versions"])]} for group in groups]}
 
 
 def _version(value: Object) -> Object:
@@ -131,12 +140,12 @@ def _version(value: Object) -> Object:
 def _resource(value: Object) -> Object:
     if "subresources" not in value:
         return value
-    subresources = [each for each in _of_known_kinds(value["subresources"]) if each["subresource"] not in STREAMS]
+    subresources = [entry for entry in _of_known_kinds(value["subresources"]) if entry["subresource"] not in STREAMS]
     return value | {"subresources": subresources}
 
 
 def _of_known_kinds(resources: Iterable[Object]) -> list[Object]:
-    return [each for each in resources if each["responseKind"]["kind"] in KINDS]
+    return [resource for resource in resources if resource["responseKind"]["kind"] in KINDS]
 
 
 _DISCOVERY = {"APIGroupList": _groups, "APIResourceList": _resources, "APIGroupDiscoveryList": _aggregated}

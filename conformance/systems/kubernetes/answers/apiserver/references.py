@@ -1,4 +1,8 @@
-"""Requests that refer to earlier answers: {{2:metadata/resourceVersion}} stands for what the answer to request 2 has there."""
+"""Template references by which a request in a script uses a value from an earlier response.
+
+A script cannot know the UIDs and resource versions that a server will choose. So `{{2:metadata/resourceVersion}}` stands for
+that field of the response to request 2. The recorder and the checker each resolve it against the responses of their own server.
+"""
 
 from __future__ import annotations
 
@@ -11,20 +15,20 @@ REFERENCE = re.compile(r"\{\{(\d+):([^{}]*)\}\}")
 
 
 class NothingThere(Exception):
-    """An answer does not have what a request refers to."""
+    """A response lacks the field that a request refers to."""
 
 
-def filled(value: Any, answers: Mapping[int, Any]) -> Any:
-    """A request with the answers in the places of references. Raises NothingThere."""
+def filled(value: Any, responses: Mapping[int, Any]) -> Any:
+    """Return a request, or a part of one, with all references replaced by their values. Raises NothingThere."""
     if isinstance(value, dict):
-        return {filled(name, answers): filled(each, answers) for name, each in value.items()}
+        return {filled(name, responses): filled(child, responses) for name, child in value.items()}
     if isinstance(value, list):
-        return [filled(each, answers) for each in value]
-    return REFERENCE.sub(lambda found: _referred(found, answers), value) if isinstance(value, str) else value
+        return [filled(child, responses) for child in value]
+    return REFERENCE.sub(lambda found: _referred(found, responses), value) if isinstance(value, str) else value
 
 
-def _referred(reference: re.Match[str], answers: Mapping[int, Any]) -> str:
-    found: Any = answers.get(int(reference[1]))
+def _referred(reference: re.Match[str], responses: Mapping[int, Any]) -> str:
+    found: Any = responses.get(int(reference[1]))
     try:
         for step in reference[2].split("/"):
             found = found[int(step)] if isinstance(found, list) else found[step]

@@ -1,4 +1,8 @@
-"""The events of an API server in a Run (docs/run-format.md). `number` connects the events that belong to one request."""
+"""The schema of an API server's trace: requests, responses, watch events, webhook calls and compactions.
+
+`kubeproof serve` writes these events to a Run file (docs/run-format.md), and run.py replays them for `kubeproof check`. Events
+that belong to one request have the same `number`.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,13 @@
-"""Judges recorded answers of Kubernetes' storage layer: requests on one store, each with its answer and with wrong ones.
+"""Checks recorded calls of kube-apiserver's storage interface (Create, Update, Get, List...) against the reference.
 
-A consistent or exact read has one right answer, that of the reference. A read that is only "not older than" a version may show
-any state from that version on, so each of those is right. A page may have the continue token of etcd or that of the watch cache.
-What a recording lists as `wrong` must be none of the right answers.
+`kubeproof check` uses this for `kubernetes-answers` files with `"of": "storage"`. For each call, the checker computes all
+correct responses, and the recorded response must be among them:
+
+- A write, or a consistent or exact read, must get the response of the reference.
+- A read that is only "not older than" a version may return any state from that version on.
+- A page of a list may have the continue token of etcd or that of the watch cache.
+
+A recording can also list responses as `wrong`. None of those may be among the correct ones.
 """
 
 from __future__ import annotations
@@ -30,7 +35,7 @@ from kubeproof.impl.store.errors import ErrCompacted, ErrFutureRev
 from kubeproof.impl.store.requests import CompactionRequest, Request, Response
 
 Answer = dict[str, Any]
-MATCHES = {each.value: each for each in VersionMatch}
+MATCHES = {match.value: match for match in VersionMatch}
 
 
 class Token(Struct):
@@ -55,7 +60,7 @@ class Options(Struct, rename="camel", forbid_unknown_fields=True):
 
 
 class Wanted(Struct, rename="camel", forbid_unknown_fields=True):
-    """Preconditions."""
+    """The preconditions of an update or a deletion."""
 
     uid: str = ""
     resource_version: str = ""
@@ -105,7 +110,7 @@ class ShownEvent(Struct):
 
 
 class Shown(Struct):
-    """What an answer has if it has it. It is compared as it was recorded, with all else that it has."""
+    """The types of a response's optional fields, for validation only. The comparison uses the whole recorded response."""
 
     error: str | None = None
     object: ShownObject | None = None
@@ -157,11 +162,11 @@ ERRORS: dict[type[storage.StorageError], str] = {
 
 
 OF_OBJECTS = ("AlreadyExists", "NotFound", "PreconditionFailed", "Rejected")
-"""Errors that depend on what has become of an object."""
+"""Errors that depend on the state of an object, and not on the request alone."""
 
 
 class StorageChecker(ComparingChecker):
-    """Judges the steps in order. `events` counts those that are accepted."""
+    """Checks the steps in order. `events` counts those that are accepted."""
 
     def __init__(self) -> None:
         super().__init__(SAME_ANSWERS, "the trace has no response")
@@ -169,79 +174,90 @@ class StorageChecker(ComparingChecker):
         self._history = Server.alone()  # the same writes, and nothing is compacted
         self._changes: list[tuple[str, Answer]] = []
         self._writes: dict[int, Asked] = {}
-        """What has made each resourceVersion."""
+        """The write that produced each resourceVersion."""
 
     @property
     def revision(self) -> int:
-        """The newest resourceVersion."""
+        """The latest resourceVersion."""
         return self._server.store.revision
 
     def take(self, line: int, step: Step) -> None:
-        """Judge a step. Raises OtherAnswer or CannotBeJudged."""
-        right, event = self.right(step.request, step.answer)
-        if step.answer not in right:
-            nearest, difference = _nearest(right, step.answer)
-            raise OtherAnswer(line, str(step), difference, self._excluding(step, nearest, right))
+        """Replay and check one step. Raises OtherAnswer or CannotBeJudged."""
+        correct, event = self.right(step.request, step.answer)
+        if step.answer not in correct:
+            nearest, difference = _nearest(correct, step.answer)
+            raise OtherAnswer(line, str(step), difference, self._excluding(step, nearest, correct))
         if event is not None:
             self._writes[int(event["object"]["resourceVersion"])] = Asked(line, str(step))
         if event != step.event:
             raise OtherAnswer(line, str(step), Difference("event", event, step.event))
-        # An answer may be wrong for something that a recording does not show, such as the token of an Expired error.
-        for wrong in [each for each in step.wrong if each != step.answer]:
-            if wrong in (self.right(step.request, wrong)[0] if step.request.op == "Watch" else right):
+        for wrong in step.wrong:
+            if wrong == step.answer:
+                continue  # It is wrong in something that the recording omits, such as the token of an Expired error.
+            allowed = self.right(step.request, wrong)[0] if step.request.op == "Watch" else correct
+            if wrong in allowed:
                 raise OtherAnswer(line, str(step), Difference("wrong", NOT_RIGHT, wrong))
         self.has_compared = True
         self.events += 1
 
-    def _excluding(self, step: Step, nearest: Answer, right: Sequence[Answer]) -> list[Asked]:
-        """The fewest writes that exclude a wrong answer: of one object that it shows otherwise, those that made it so.
+    def _excluding(self, step: Step, nearest: Answer, correct: Sequence[Answer]) -> list[Asked]:
+        """Return the fewest earlier writes that prove a response wrong, to explain the violation.
 
-        That is one, the last before the state that is read. If the object is missing from a read of any state from a version on,
-        it is all writes since, as it existed in all of these states. None are needed if the request itself excludes the answer.
+        They are writes of the first object that differs. Usually one suffices: the last before the state that is read. If the
+        object is missing from a "not older than" read, all writes since are needed, to show that it existed in each of these
+        states. None are needed if the request itself rules out the response.
         """
         if {nearest.get("error"), step.answer.get("error")} - {None, *OF_OBJECTS}:
             return []
         expected = _shown(nearest)
-        seen = _shown(step.answer)
-        name = next((name for name in (*expected, *seen) if expected.get(name) != seen.get(name)), None)
+        recorded = _shown(step.answer)
+        name = next((name for name in (*expected, *recorded) if expected.get(name) != recorded.get(name)), None)
         key = step.request.key.strip("/")
         changes = [
             int(event["object"]["resourceVersion"])
             for changed, event in self._changes
             if (changed.strip("/") == key if name is None else _name(event["object"]) == name)
         ]
-        states = [nearest] if name in seen else right
-        first = min((int(_shown(each)[name].get("resourceVersion", 0)) for each in states if name in _shown(each)), default=0)
-        begin = changes.index(first) if first in changes else max(0, len(changes) - 1)
-        end = begin + 1 if name in seen else len(changes)
-        return [self._writes[each] for each in changes[begin:end] if each in self._writes]
+        states = [nearest] if name in recorded else correct
+        first = min((int(_shown(state)[name].get("resourceVersion", 0)) for state in states if name in _shown(state)), default=0)
+        start = changes.index(first) if first in changes else max(0, len(changes) - 1)
+        end = start + 1 if name in recorded else len(changes)
+        return [self._writes[version] for version in changes[start:end] if version in self._writes]
 
-    def right(self, request: StepRequest, answer: Answer) -> tuple[list[Answer], Answer | None]:
-        """All right answers, and the event that a watch on everything shows. A recorded watch says how far it goes."""
+    def right(self, request: StepRequest, recorded: Answer) -> tuple[list[Answer], Answer | None]:
+        """Apply a request. Return all correct responses, and the event that a watch of all keys would deliver.
+
+        The recorded response is needed for the revision up to which a watch was read, and for the name of an untyped error.
+        """
         try:
-            return self._right(request, answer)
+            return self._right(request, recorded)
         except (_IllegalOption, InvalidSelector, ErrCompacted, ErrFutureRev):
             # The storage interface gives these errors no type, so recorders name them as they like.
-            error = answer.get("error")
+            error = recorded.get("error")
             return [{"error": "BadRequest" if error in (None, "", *OF_OBJECTS) else error}], None
 
-    def _right(self, request: StepRequest, answer: Answer) -> tuple[list[Answer], Answer | None]:
+    def _right(self, request: StepRequest, recorded: Answer) -> tuple[list[Answer], Answer | None]:
         match request.op:
             case "Get":
                 return self._gets(request), None
             case "List":
                 return self._lists(request), None
             case "Watch":
-                return [_answered(lambda: self._watched(request, answer.get("through", 0)))], None
+                return [_answered(lambda: self._watched(request, recorded.get("through", 0)))], None
         before = self._server.store.revision
-        right = _answered(lambda: self._written(request))
+        response = _answered(lambda: self._written(request))
         if request.op == "Compact" or self._server.store.revision == before:
-            return [right], None
+            return [response], None
         existed = bool(self._state(request.key, before).items)
-        kind = "DELETED" if request.op == "Delete" else "MODIFIED" if existed else "ADDED"
-        event = {"type": kind, "object": right["object"]}
+        if request.op == "Delete":
+            kind = "DELETED"
+        elif existed:
+            kind = "MODIFIED"
+        else:
+            kind = "ADDED"
+        event = {"type": kind, "object": response["object"]}
         self._changes.append((prepared(request.key), event))
-        return [right], event
+        return [response], event
 
     # ---- writes
 
@@ -262,7 +278,7 @@ class StorageChecker(ComparingChecker):
         return {}
 
     def _answer(self, request: Request) -> Response | StoreError:
-        """Answer as etcd, and let the history have the same revisions."""
+        """Respond as etcd would. The uncompacted store gets the same writes, so that it has the same revisions."""
         if not isinstance(request, CompactionRequest):
             self._history.answer(request, 0)
         return self._server.answer(request, 0)
@@ -274,40 +290,42 @@ class StorageChecker(ComparingChecker):
             found = storage.get(request.key, request.resource_version, ignore_not_found=request.ignore_not_found)
             return {"object": _flat(storage.run(found, self._answer))}
 
-        answer = _answered(newest)
-        if not request.resource_version or answer.get("error", "NotFound") != "NotFound":
-            return [answer]
-        right = [answer]
+        latest = _answered(newest)
+        if not request.resource_version or latest.get("error", "NotFound") != "NotFound":
+            return [latest]
+        correct = [latest]
         for revision in self._states(request.resource_version):
             items = self._state(request.key, revision).items
             missing = {"object": {}} if request.ignore_not_found else {"error": "NotFound", "errorResourceVersion": revision}
-            right.append({"object": _flat(items[0])} if items else missing)
-        return right
+            correct.append({"object": _flat(items[0])} if items else missing)
+        return correct
 
     def _lists(self, request: StepRequest) -> list[Answer]:
         options = _options(request.options)
-        right = [_answered(lambda: _list(storage.run(storage.list_(request.key, options), self._answer)))]
-        if "error" in right[0] and right[0]["error"] not in ("Expired", "TooLargeResourceVersion"):
-            return right
+        correct = [_answered(lambda: _list(storage.run(storage.list_(request.key, options), self._answer)))]
+        if "error" in correct[0] and correct[0]["error"] not in ("Expired", "TooLargeResourceVersion"):
+            return correct
         if (
             request.options.resource_version_match not in MATCHES
             and options.resource_version
             and not (options.recursive and options.continue_)
         ):
             raise _IllegalOption  # it is read only with a version, and before the store is (pkg/storage/util.go)
-        if "error" in right[0]:
-            return right
+        if "error" in correct[0]:
+            return correct
         # A cache ignores the limit of a list at version 0.
         limits = {options.limit, 0} if options.resource_version == "0" else {options.limit}
         if storage.is_exact(options) or not options.resource_version:
-            at = [options]
+            exact_reads = [options]
         else:
             states = self._states(options.resource_version)
-            at = [options._replace(resource_version=str(each), match=VersionMatch.EXACT) for each in states]
-        return right + [page for each, limit in product(at, limits) for page in self._pages(request.key, each, limit)]
+            exact_reads = [options._replace(resource_version=str(revision), match=VersionMatch.EXACT) for revision in states]
+        return correct + [page for read, limit in product(exact_reads, limits) for page in self._pages(request.key, read, limit)]
 
     def _pages(self, key: str, options: ListOptions, limit: int) -> Iterator[Answer]:
-        """The right responses to a list of one state. They differ in the token (pkg/storage/testing/correctness/model.go)."""
+        """Yield the correct responses to a list of one state. They differ in the token
+        (pkg/storage/testing/correctness/model.go).
+        """
         page = self._list_history(key, options._replace(limit=limit))
         yield _list(page)
         if not page.continue_:
@@ -324,41 +342,43 @@ class StorageChecker(ComparingChecker):
         return storage.run(storage.list_(key, options), lambda request: self._history.answer(request, 0))
 
     def _states(self, least: str) -> range:
-        """The revisions of the states that a read not older than a version may show: none that is compacted."""
+        """Return the revisions that a read "not older than" a version may return. Compacted ones are excluded."""
         store = self._server.store
         return range(max(int(least), store.compact_revision, 1), store.revision + 1)
 
     def _state(self, key: str, revision: int) -> storage.ObjectList:
-        """The object under a key at a revision, or none."""
+        """Return a list with the object under a key at a revision, or an empty one."""
         return self._list_history(key, ListOptions(resource_version=str(revision), match=VersionMatch.EXACT))
 
     def _watched(self, request: StepRequest, through: int) -> Answer:
-        """All events up to a version, of a watch that was open from the beginning."""
+        """Return all events up to a version, for a watch that was open from the start."""
         options = _options(request.options)
         prefix = prepared(request.key, recursive=options.recursive)
         parsed_version(options.resource_version)
         events: list[Answer] = []
-        shown: dict[str, Answer] = {}
+        delivered: dict[str, Answer] = {}
         for key, event in self._changes:
             if int(event["object"]["resourceVersion"]) <= through and (
                 key == prefix or (options.recursive and key.startswith(prefix))
             ):
-                events += _selected(key, event, options, shown)
+                events += _selected(key, event, options, delivered)
         return {"events": events, "through": through}
 
 
-def _selected(key: str, event: Answer, options: ListOptions, shown: dict[str, Answer]) -> Iterator[Answer]:
-    """The event as a watch with selectors shows it. An object that is selected no more is deleted, in its last selected state."""
+def _selected(key: str, event: Answer, options: ListOptions, delivered: dict[str, Answer]) -> Iterator[Answer]:
+    """Yield an event as a watch with selectors delivers it. An object that stops matching is DELETED, in its last matching
+    state.
+    """
     value = event["object"]
-    before = shown.pop(key, None)
+    before = delivered.pop(key, None)
     if event["type"] != "DELETED" and options.selects(_object(value), fields_of):
-        shown[key] = value
+        delivered[key] = value
         yield {"type": "ADDED" if before is None else "MODIFIED", "object": value}
     elif before is not None:
         yield {"type": "DELETED", "object": before | {"resourceVersion": value["resourceVersion"]}}
 
 
-# ---- objects and answers as the recording has them
+# ---- objects and responses in the format of recordings
 
 
 def _answered(compute: Callable[[], Answer]) -> Answer:
@@ -371,22 +391,22 @@ def _answered(compute: Callable[[], Answer]) -> Answer:
 
 
 def _object(flat: Answer) -> Object:
-    """An object: all that a recording shows of one are its metadata."""
+    """Build an object from its recorded form, which consists only of its metadata."""
     return {"metadata": dict(flat)}
 
 
 def _flat(value: Object) -> Answer:
-    return {name: each for name, each in value.get("metadata", {}).items() if each}
+    return {name: content for name, content in value.get("metadata", {}).items() if content}
 
 
 def _list(found: storage.ObjectList, token_prefix: str = "") -> Answer:
-    answer: Answer = {"items": [_flat(each) for each in found.items], "resourceVersion": str(found.resource_version)}
+    response: Answer = {"items": [_flat(item) for item in found.items], "resourceVersion": str(found.resource_version)}
     if found.continue_:
         token = ContinueToken.decode(found.continue_)
-        answer["continue"] = {"key": token_prefix + token.start, "resourceVersion": token.version}
+        response["continue"] = {"key": token_prefix + token.start, "resourceVersion": token.version}
     if found.remaining is not None:
-        answer["remainingItemCount"] = found.remaining
-    return {"object": answer}
+        response["remainingItemCount"] = found.remaining
+    return {"object": response}
 
 
 def _options(given: Options) -> ListOptions:
@@ -403,7 +423,7 @@ def _options(given: Options) -> ListOptions:
 
 
 def _changing(request: StepRequest) -> Callable[[Object], Object]:
-    """The caller's function, as far as its results are recorded."""
+    """Rebuild the caller's update function from its recorded results."""
     version = None if request.cached is None else request.cached.get("resourceVersion")
 
     def change(value: Object) -> Object:
@@ -425,24 +445,28 @@ def _validating(request: StepRequest) -> Callable[[Object], None]:
     version = None if request.cached is None else request.cached.get("resourceVersion")
 
     def validate(value: Object) -> None:
-        if request.validate_cached if value["metadata"]["resourceVersion"] == version else request.validate_stored:
+        is_cached = value["metadata"]["resourceVersion"] == version
+        error = request.validate_cached if is_cached else request.validate_stored
+        if error:
             raise _RejectedByCaller
 
     return validate
 
 
-def _shown(answer: Answer) -> dict[tuple[str, ...], Answer]:
-    """The objects that an answer shows, by name; of a watch, the last event of each."""
-    value = answer.get("object", {})
-    objects = [event["object"] for event in answer.get("events", ())] or value.get("items", [value] if value else [])
-    return {_name(each): each for each in objects}
+def _shown(response: Answer) -> dict[tuple[str, ...], Answer]:
+    """Return the objects in a response by name. For a watch, that is the object of the last event of each."""
+    value = response.get("object", {})
+    objects = [event["object"] for event in response.get("events", ())] or value.get("items", [value] if value else [])
+    return {_name(item): item for item in objects}
 
 
 def _name(value: Answer) -> tuple[str, ...]:
     return value.get("namespace", ""), value.get("name", "")
 
 
-def _nearest(right: Sequence[Answer], seen: Answer) -> tuple[Answer, Difference]:
-    """The right answer that it resembles most, and the difference: that in the last field of all."""
-    found = [(each, difference) for each in right if (difference := Comparison().difference(each, seen, "answer"))]
-    return max(found, key=lambda each: each[1].field.count("."))
+def _nearest(correct: Sequence[Answer], recorded: Answer) -> tuple[Answer, Difference]:
+    """Return the correct response that is closest to the recorded one, with their difference: the most deeply nested."""
+    found = [
+        (response, difference) for response in correct if (difference := Comparison().difference(response, recorded, "answer"))
+    ]
+    return max(found, key=lambda pair: pair[1].field.count("."))

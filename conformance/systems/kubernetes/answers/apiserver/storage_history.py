@@ -1,6 +1,9 @@
-"""Kubernetes' storage layer as a model of client histories: whether answers to overlapping requests are right in some order.
+"""The sequential specification of Kubernetes' storage layer, for the linearizability checker (conformance/histories).
 
-Requests are those of recorded storage cases, as JSON text, which is hashable. A state is the writes that have led to it.
+storage.py checks calls that were made one after the other. With this model, overlapping calls can be checked, too: the search
+looks for an order in which storage.py accepts every response.
+
+The search needs hashable values. So a request is its JSON text, and a state is the tuple of writes that led to it.
 """
 
 from __future__ import annotations
@@ -24,8 +27,8 @@ class StorageModel(Model):
 
     def step(self, state: Any, request: Any, answer: Any) -> Any:
         through = answer.get("through", 0) if answer is not UNKNOWN and _read(request).op == "Watch" else 0
-        right, has_written = _right(state, request, through)
-        if answer is not UNKNOWN and answer not in right:
+        correct, has_written = _right(state, request, through)
+        if answer is not UNKNOWN and answer not in correct:
             return REJECTED
         return (*state, request) if has_written else state
 
@@ -38,7 +41,7 @@ class StorageModel(Model):
 
 
 def request_of(fields: Mapping[str, Any]) -> str:
-    """The request of a case as the model takes it."""
+    """Encode a recorded request as canonical JSON text, which is how the model takes it."""
     return msgspec.json.encode(fields, order="sorted").decode()
 
 
@@ -49,10 +52,10 @@ def _read(request: str) -> StepRequest:
 
 @lru_cache(maxsize=100_000)
 def _right(state: tuple[str, ...], request: str, through: int) -> tuple[Sequence[Mapping[str, Any]], bool]:
-    """The right answers to a request after these writes, and whether it writes. A search asks for the same ones many times."""
+    """Return the correct responses to a request after these writes, and whether it writes. A search repeats such calls."""
     checker = StorageChecker()
-    for each in state:
-        checker.right(_read(each), {})
+    for write in state:
+        checker.right(_read(write), {})
     before = checker.revision
-    right, _ = checker.right(_read(request), {"through": through})
-    return right, checker.revision != before
+    correct, _ = checker.right(_read(request), {"through": through})
+    return correct, checker.revision != before

@@ -1,4 +1,9 @@
-"""The cloud of recordings: what the steps set, and what is compared."""
+"""The fake cloud provider for replaying recordings of the cloud-controller-manager.
+
+The real controllers were recorded against a fake cloud. This module sets up the reference's simulated cloud in the same way,
+and applies the steps that change its instances, routes or refused calls. After a step, `differences` compares the calls that
+the controllers made, and the resulting routes or load balancers, with the recorded ones.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,7 @@ class RecordedCloud(Cloud):
 
 
 def new_cloud(nodes: int) -> Cloud:
-    """The cloud at the beginning, with an instance for each node."""
+    """Return the initial cloud, with an instance for each node."""
     names = [(number, f"node-{number}") for number in range(1, nodes + 1)]
     instances = (Instance(name, f"demo://{name}", "small", "zone-a", "region-1", f"192.0.2.{number}") for number, name in names)
     return RecordedCloud(Resources(tuple(instances)))
@@ -29,10 +34,10 @@ def new_cloud(nodes: int) -> Cloud:
 def set_cloud(cloud: Cloud, now: float, given: Object) -> None:
     """Set what a step names: instances, routes, or calls that are refused."""
     if "Instances" in given:
-        cloud.set(now, instances=tuple(_instance(name, each) for name, each in sorted((given["Instances"] or {}).items())))
+        cloud.set(now, instances=tuple(_instance(name, fields) for name, fields in sorted((given["Instances"] or {}).items())))
     if "Routes" in given:
         listed = given["Routes"].values() if isinstance(given["Routes"], dict) else given["Routes"] or ()
-        routes = (Route(each["CIDR"], each.get("Node", ""), each.get("Name", "")) for each in listed)
+        routes = (Route(route["CIDR"], route.get("Node", ""), route.get("Name", "")) for route in listed)
         cloud.set(now, routes=tuple(sorted(routes)))
     if "Refuse" in given:
         cloud.set(now, Behaviour(refused=frozenset(given["Refuse"] or ())))
@@ -51,41 +56,45 @@ def _instance(name: str, given: Object) -> Instance:
     )
 
 
-def differences(cloud: Cloud, calls: Any, has: Any) -> Iterator[tuple[str, Any, Any]]:
-    """In what the cloud differs from a recorded one: the name of the part, what was expected, and what was seen.
+def differences(cloud: Cloud, calls: Any, recorded_resources: Any) -> Iterator[tuple[str, Any, Any]]:
+    """Yield the name, the reference's value and the recorded value of each part of the cloud that differs.
 
-    Equal calls count once: how often one is tried again depends on the time that has passed.
+    The recorded resources are a list of routes or a mapping of load balancers. Equal calls count once, because the number of
+    retries depends on the time that has passed.
     """
     expected = _distinct([_shown_call(call) for call in cloud.changes])
-    if calls is not None and expected != (seen := _distinct([_comparable(each) for each in calls])):
-        yield "cloud calls", expected, seen
+    if calls is not None and expected != (recorded_calls := _distinct([_comparable(call) for call in calls])):
+        yield "cloud calls", expected, recorded_calls
     resources = cloud.state.resources
-    if isinstance(has, list):
-        routes = _distinct([{"Name": each.name, "Node": each.node, "CIDR": each.cidr} for each in resources.routes])
-        if routes != _distinct(has):
-            yield "routes", routes, _distinct(has)
-    elif has is not None:
-        balancers = {each.service: {"Nodes": [*each.nodes], "Ports": [*each.ports]} for each in resources.balancers}
-        if balancers != has:
-            yield "load balancers", balancers, has
+    if isinstance(recorded_resources, list):
+        routes = _distinct([{"Name": route.name, "Node": route.node, "CIDR": route.cidr} for route in resources.routes])
+        if routes != _distinct(recorded_resources):
+            yield "routes", routes, _distinct(recorded_resources)
+    elif recorded_resources is not None:
+        balancers = {
+            balancer.service: {"Nodes": [*balancer.nodes], "Ports": [*balancer.ports]} for balancer in resources.balancers
+        }
+        if balancers != recorded_resources:
+            yield "load balancers", balancers, recorded_resources
 
 
 def _distinct(values: list[Object]) -> list[Object]:
-    """Each once, in a fixed order."""
-    return [json.loads(each) for each in sorted({json.dumps(each, sort_keys=True) for each in values})]
+    """Return the distinct values in a canonical order."""
+    texts = {json.dumps(value, sort_keys=True) for value in values}
+    return [json.loads(text) for text in sorted(texts)]
 
 
 def _comparable(call: Object) -> Object:
-    """A recorded call. An update changes only the nodes, whatever else it names."""
+    """Drop the irrelevant arguments of a recorded call: UpdateLoadBalancer changes only the nodes."""
     if call["call"] != "UpdateLoadBalancer":
         return call
     return call | {"args": {"Nodes": (call.get("args") or {}).get("Nodes")}}
 
 
 def _shown_call(call: Change) -> Object:
-    """A call as recordings have it."""
+    """Return a call of the reference in the format of recordings."""
     names = {"cidr": "CIDR", "nodes": "Nodes", "ports": "Ports"}
     fields = {name: getattr(call, name) for name in call.__slots__}
     arguments = {names[name]: value for name, value in fields.items() if name in names}
-    shown = {"call": type(call).__name__, "object": fields.get("service") or fields["node"]}
-    return shown | ({"args": arguments} if arguments else {})
+    encoded = {"call": type(call).__name__, "object": fields.get("service") or fields["node"]}
+    return encoded | ({"args": arguments} if arguments else {})

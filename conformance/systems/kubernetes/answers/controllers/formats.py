@@ -1,4 +1,8 @@
-"""Recorded work of Kubernetes' controllers."""
+"""Registers recordings of real Kubernetes controllers as a file format of `kubeproof check`.
+
+These are `kubernetes-answers` files whose header has `"of": "controllers"`. recording.py reads them, and checker.py compares
+them with the reference controllers. Both are imported only when such a file is opened, which keeps startup fast.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,15 @@
-"""Names that do not depend on chance: `#1` for a hash, `web-~1` for a name that the server has made, KIND/NAME for a uid."""
+"""Replaces the random names in a cluster by canonical ones, so that it can be compared with a recorded cluster.
+
+Two clusters never agree on template hashes, generated names, UIDs or pod IPs. Recordings of controllers therefore have:
+
+- `#1` for the first template hash, as in the ReplicaSet `web-#1`;
+- `web-~1` for the first object whose name was generated from the prefix `web-`;
+- KIND/NAME for a UID, with `@2` for the second object of that name;
+- `ip of NAME` for a pod's IP.
+
+`Names` renames the reference's objects in the same way whenever the cluster has converged, and translates back when a step
+names an object.
+"""
 
 from __future__ import annotations
 
@@ -50,17 +61,18 @@ class UnknownUid(str):
 
     @classmethod
     def of(cls, actual: str) -> UnknownUid:
-        """The text `unknown` in place of this uid."""
+        """Return the text `unknown`, which remembers the actual UID."""
         uid = cls("unknown")
         uid.actual = actual
         return uid
 
 
 class Names:
-    """Relates the names of a recording to those of the cluster at the last rest."""
+    """Maps between the canonical names of a recording and the names in the cluster when it last converged."""
 
     def __init__(self) -> None:
         self._since: dict[str, int] = {}
+        """The step after which each object first existed, by its uid."""
         self._hashes: dict[str, str] = {}
         self._uids: dict[str, str] = {}
         self._same_names: Counter[str] = Counter()
@@ -71,85 +83,85 @@ class Names:
         """KIND/NAME in the recording, by that in the cluster."""
         self._actual: dict[tuple[str, str, str], str] = {}
 
-    def actual(self, kind: str, namespace: str, shown: str) -> str:
-        """The name of an object in the cluster. It is the same unless the server, or a hash, has made it."""
-        return self._actual.get((kind, namespace, shown), shown)
+    def actual(self, kind: str, namespace: str, canonical: str) -> str:
+        """Return an object's name in the cluster. It differs from the canonical one only if it is generated or has a hash."""
+        return self._actual.get((kind, namespace, canonical), canonical)
 
     def rest(self, step: int, objects: Iterable[Found]) -> dict[str, Object]:
-        """All objects at rest in normal form, by KIND/NAMESPACE/NAME."""
-        found = sorted(objects, key=lambda each: int(each.value["metadata"]["resourceVersion"]))
+        """Name the objects of a converged cluster, and return their normal forms by KIND/NAMESPACE/NAME."""
+        found = sorted(objects, key=lambda item: int(item.value["metadata"]["resourceVersion"]))
         self._note_hashes(found)
-        self._shown = {each.uid: self._unnumbered(each) for each in found}
-        for each in found:
-            self._since.setdefault(each.uid, step)
-            self._note_uid(each)
-        self._addresses = {each.value["status"]["podIP"]: each.uid for each in found if _has_address(each)}
+        self._shown = {item.uid: self._unnumbered(item) for item in found}
+        for item in found:
+            self._since.setdefault(item.uid, step)
+            self._note_uid(item)
+        self._addresses = {item.value["status"]["podIP"]: item.uid for item in found if _has_address(item)}
         self._number(found)
-        self._actual = {(each.kind, each.namespace, self._shown[each.uid]): each.name for each in found}
-        return {self._path(each): self._form(each) for each in found}
+        self._actual = {(item.kind, item.namespace, self._shown[item.uid]): item.name for item in found}
+        return {self._path(item): self._form(item) for item in found}
 
     def whole(self, objects: Iterable[Found]) -> dict[str, Object]:
-        """The objects of the last rest with all their fields, by KIND/NAMESPACE/NAME."""
-        return {self._path(each): self._with_texts(clean(each.value)) for each in objects}
+        """Return the objects that `rest` has just named, with all their fields, by KIND/NAMESPACE/NAME."""
+        return {self._path(item): self._with_texts(clean(item.value)) for item in objects}
 
     def shown(self, kind: str, name: str) -> str:
-        """The name in the recording of an object of the cluster, also of one that is gone."""
+        """Return the canonical name of an object of the cluster, even if it is deleted."""
         return self._paths.get(f"{kind}/{name}", f"/{self._with_hashes(name)}").partition("/")[2]
 
     def _note_hashes(self, found: list[Found]) -> None:
-        for each in sorted(found, key=lambda each: each.value["metadata"]["creationTimestamp"]):
-            labels = fields.labels(each.value)
-            for label in HASHES.get(each.kind, ()):
+        for item in sorted(found, key=lambda item: item.value["metadata"]["creationTimestamp"]):
+            labels = fields.labels(item.value)
+            for label in HASHES.get(item.kind, ()):
                 if label in labels and labels[label] not in self._hashes:
                     self._hashes[labels[label]] = f"#{len(self._hashes) + 1}"
 
-    def _note_uid(self, each: Found) -> None:
-        if each.uid not in self._uids:
-            name = f"{each.kind}/{self._shown[each.uid]}"
+    def _note_uid(self, item: Found) -> None:
+        if item.uid not in self._uids:
+            name = f"{item.kind}/{self._shown[item.uid]}"
             self._same_names[name] += 1
             count = self._same_names[name]
-            self._paths[f"{each.kind}/{each.name}"] = name
-            self._uids[each.uid] = name if count == 1 or name.endswith("~") else f"{name}@{count}"
+            self._paths[f"{item.kind}/{item.name}"] = name
+            self._uids[item.uid] = name if count == 1 or name.endswith("~") else f"{name}@{count}"
 
-    def _unnumbered(self, each: Found) -> str:
-        prefix = each.value["metadata"].get("generateName") or ""
-        is_generated = prefix and SUFFIX.fullmatch(each.name.removeprefix(prefix[:PREFIX_MAX]))
-        return self._with_hashes(f"{prefix}~" if is_generated else each.name)
+    def _unnumbered(self, item: Found) -> str:
+        prefix = item.value["metadata"].get("generateName") or ""
+        is_generated = prefix and SUFFIX.fullmatch(item.name.removeprefix(prefix[:PREFIX_MAX]))
+        return self._with_hashes(f"{prefix}~" if is_generated else item.name)
 
     def _number(self, found: list[Found]) -> None:
-        """Number the objects whose names the server has made from the same beginning: owners before what they own."""
+        """Number the objects with the same `generateName`, by age and content. Owners come before their dependents."""
         groups: defaultdict[tuple[str, str, str], list[Found]] = defaultdict(list)
-        for each in found:
-            if self._shown[each.uid].endswith("~"):
-                groups[each.kind, each.namespace, self._shown[each.uid]].append(each)
+        for item in found:
+            if self._shown[item.uid].endswith("~"):
+                groups[item.kind, item.namespace, self._shown[item.uid]].append(item)
         depths = _depths(found)
-        ordered = sorted(groups.items(), key=lambda group: max(depths[each.uid] for each in group[1]))
-        for (kind, _, beginning), several in ordered:
-            several.sort(key=lambda each: (self._since[each.uid], json.dumps(self._form(each), sort_keys=True)))
-            for number, each in enumerate(several, 1):
-                self._shown[each.uid] = f"{beginning}{number}"
-                self._uids[each.uid] = self._paths[f"{kind}/{each.name}"] = f"{kind}/{beginning}{number}"
+        ordered = sorted(groups.items(), key=lambda group: max(depths[item.uid] for item in group[1]))
+        for (kind, _, prefix), siblings in ordered:
+            siblings.sort(key=lambda item: (self._since[item.uid], json.dumps(self._form(item), sort_keys=True)))
+            for number, item in enumerate(siblings, 1):
+                self._shown[item.uid] = f"{prefix}{number}"
+                self._uids[item.uid] = self._paths[f"{kind}/{item.name}"] = f"{kind}/{prefix}{number}"
 
-    def _path(self, each: Found) -> str:
-        return "/".join(filter(None, (each.kind, each.namespace, self._shown[each.uid])))
+    def _path(self, item: Found) -> str:
+        return "/".join(filter(None, (item.kind, item.namespace, self._shown[item.uid])))
 
-    def _form(self, each: Found) -> Object:
-        form: Object = self._with_texts(normal_form(each.kind, each.value))
-        if each.kind == "EndpointSlice":
-            form.get("endpoints", []).sort(key=lambda each: (each.get("target", ""), each["addresses"]))
-            form.get("ports", []).sort(key=lambda each: (each.get("name", ""), each.get("port", 0)))
-        return form | {"since": self._since[each.uid]}
+    def _form(self, item: Found) -> Object:
+        form: Object = self._with_texts(normal_form(item.kind, item.value))
+        if item.kind == "EndpointSlice":
+            form.get("endpoints", []).sort(key=lambda endpoint: (endpoint.get("target", ""), endpoint["addresses"]))
+            form.get("ports", []).sort(key=lambda port: (port.get("name", ""), port.get("port", 0)))
+        return form | {"since": self._since[item.uid]}
 
     def _with_texts(self, value: Any) -> Any:
         if isinstance(value, dict):
-            texts = {name: self._with_texts(each) for name, each in value.items()}
+            texts = {name: self._with_texts(child) for name, child in value.items()}
             if "uid" in value and value["uid"] not in self._uids:
                 texts["uid"] = UnknownUid.of(value["uid"])
             if {"kind", "name", "uid"} <= texts.keys():
                 texts["name"] = self._paths.get(f"{value['kind']}/{value['name']}", f"/{texts['name']}").partition("/")[2]
             return texts
         if isinstance(value, list):
-            return [self._with_texts(each) for each in value]
+            return [self._with_texts(child) for child in value]
         return self._text(value) if isinstance(value, str) else value
 
     def _text(self, text: str) -> str:
@@ -162,21 +174,21 @@ class Names:
         return self._with_hashes(text)
 
     def _with_hashes(self, text: str) -> str:
-        for actual, shown in self._hashes.items():
+        for actual, canonical in self._hashes.items():
             if actual in text:
-                text = text.replace(actual, shown)
+                text = text.replace(actual, canonical)
         return text
 
 
-def _has_address(each: Found) -> bool:
-    return each.kind == "Pod" and bool(each.value["status"].get("podIP"))
+def _has_address(item: Found) -> bool:
+    return item.kind == "Pod" and bool(item.value["status"].get("podIP"))
 
 
 def _depths(found: list[Found]) -> dict[str, int]:
-    """How many owners an object has above it, by its uid. Slices, which name pods, come last."""
-    owners = {each.uid: [owner["uid"] for owner in fields.owners(each.value)] for each in found}
-    depths = {each.uid: len(found) if each.kind == "EndpointSlice" else 0 for each in found}
-    for _ in found:  # owners may be in a circle
+    """Return the length of each object's chain of owners, by UID. EndpointSlices name pods, so they count as deepest."""
+    owners = {item.uid: [owner["uid"] for owner in fields.owners(item.value)] for item in found}
+    depths = {item.uid: len(found) if item.kind == "EndpointSlice" else 0 for item in found}
+    for _ in found:  # The iteration is bounded, because owner references may form a cycle.
         deeper = {
             uid: max([depth, *(depths[owner] + 1 for owner in owners[uid] if owner in depths)]) for uid, depth in depths.items()
         }
