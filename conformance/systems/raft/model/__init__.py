@@ -1,4 +1,9 @@
-"""Raft as a system to explore: impl/raft itself takes every step.
+"""The model with which `kubeproof explore` checks every interleaving of a small Raft cluster. impl/raft itself takes every step.
+
+`model` builds it from the options in `setup`. `member` lists the possible events, and executes them in a `process`; `state` is
+what remains between steps. `properties` has the invariants, `recovery` the goals that must stay reachable, and `client` checks
+what clients observe. `canonical`, `symmetry` and `prepare` keep the search small. `narration` and `record` turn a counterexample
+into sentences and a trace. The rest of this text is the reference for authors of scenarios.
 
 A member is a node with its storage and the pending work of its application: unfinished work of the append thread and the apply
 thread, responses that the node has not received, a Ready that is being written, reads that wait to be applied. The model acts
@@ -7,7 +12,7 @@ each piece of work is an event. A crash leaves only the storage, and is one step
 member that has panicked or stopped permanently receives messages and does nothing.
 
 The client exists if the scenario has reads or sets `client`. In the same step, members report to it the entries that they apply
-and the reads that they answer. It records the sequence of all entries that were applied anywhere, and for each read the entries
+and the reads that they serve. It records the sequence of all entries that were applied anywhere, and for each read the entries
 that were applied when it began; a contradiction violates `applied_in_order`, `acknowledged_writes_survive` or
 `reads_are_linearizable`.
 

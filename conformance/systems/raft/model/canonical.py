@@ -1,6 +1,8 @@
-"""Normalization of exported nodes: fields that cannot influence the behaviour are reset, so that there are fewer states.
+"""Reduces the state space of the Raft model by resetting the fields of a node that cannot influence its behaviour.
 
-Each rule names the setup under which a field has no influence. A test compares runs with and without the rules.
+For example, heartbeats are events in the model, so two nodes that differ only in their heartbeat counter behave alike, and
+should be one state. `process` normalizes the node after every step. Each rule names the setup under which its field has no
+influence, and a test compares searches with and without the rules.
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ NO_INFLIGHTS = InflightsState()
 
 
 def canonical(node: NodeState, setup: Setup) -> NodeState:
-    """The same node without the fields that have no influence. Fields that properties read are kept."""
+    """Return the node with all irrelevant fields reset. Fields that properties read are kept."""
     raft = node.raft
     return node._replace(
         raft=raft._replace(
@@ -31,22 +33,22 @@ def canonical(node: NodeState, setup: Setup) -> NodeState:
 
 
 def by_receiver(messages: Iterable[Message]) -> tuple[Message, ...]:
-    """Messages that wait for a write, ordered for each receiver. The order between receivers does not matter."""
+    """Sort pending messages by receiver, since only the order of those to the same receiver matters."""
     return tuple(sorted(messages, key=lambda message: message.to))
 
 
 def _election_elapsed(raft: RaftState, setup: Setup) -> int:
-    """Timeouts are events. Only a follower's lease depends on the time since the last message of its leader."""
+    """Keep the time since the leader's last message only where a follower's lease depends on it. Timeouts are events."""
     leased = setup.check_quorum and raft.lead != NO_ID and raft.state is not StateType.StateLeader
     return raft.election_elapsed if leased else 0
 
 
 def _tracker(tracker: TrackerState, setup: Setup) -> TrackerState:
-    return tracker._replace(progress=tuple([(member, _progress(known, setup)) for member, known in tracker.progress]))
+    return tracker._replace(progress=tuple([(member, _progress(progress, setup)) for member, progress in tracker.progress]))
 
 
-def _progress(known: ProgressState, setup: Setup) -> ProgressState:
+def _progress(progress: ProgressState, setup: Setup) -> ProgressState:
     # recent activity matters only to CheckQuorum and to sending snapshots
-    recent_active = known.recent_active if setup.check_quorum or setup.compactions else True
-    inflights = NO_INFLIGHTS if setup.max_inflight == NO_WINDOW else known.inflights
-    return known._replace(recent_active=recent_active, inflights=inflights)
+    recent_active = progress.recent_active if setup.check_quorum or setup.compactions else True
+    inflights = NO_INFLIGHTS if setup.max_inflight == NO_WINDOW else progress.inflights
+    return progress._replace(recent_active=recent_active, inflights=inflights)

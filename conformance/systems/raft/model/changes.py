@@ -1,4 +1,8 @@
-"""The membership changes that are proposed: few, so that models stay small, and one for each kind that can fail differently."""
+"""The membership changes that the Raft model may propose to a leader: add, remove, promote, demote or replace a member.
+
+Offering every possible change would make the state space too large. So there is one representative of each kind that can fail
+differently, such as "remove the last voter", and a scenario selects among them by the options of `Setup`.
+"""
 
 from __future__ import annotations
 
@@ -17,11 +21,11 @@ REMOVE = ConfChangeType.ConfChangeRemoveNode
 ADD_LEARNER = ConfChangeType.ConfChangeAddLearnerNode
 
 LEAVE = ConfChangeV2()
-"""Leaves a joint membership."""
+"""The empty change, which leaves a joint membership."""
 
 
 def menu(setup: Setup, current: ConfState) -> list[ConfChange | ConfChangeV2]:
-    """The changes that may be proposed to a leader with this membership, without those that change nothing."""
+    """Return the changes that may be proposed to a leader with this membership, except those without effect."""
     if current.voters_outgoing:
         return [LEAVE] if setup.explicit else []
     return [
@@ -31,15 +35,15 @@ def menu(setup: Setup, current: ConfState) -> list[ConfChange | ConfChangeV2]:
 
 
 def targets(setup: Setup) -> set[int]:
-    """The members that the menu may add, remove, promote or demote."""
-    replacements = [each for change in _replacements(setup, setup.conf_state) for each in change.changes]
+    """Return the members that some change may add, remove, promote or demote."""
+    replacements = [single for change in _replacements(setup, setup.conf_state) for single in change.changes]
     return {change.node_id for change in (*_singles(setup), *replacements)}
 
 
 def _singles(setup: Setup) -> list[ConfChangeSingle]:
     voters = setup.conf_state.voters
     learners = setup.conf_state.learners
-    wanted = (
+    choices = (
         (setup.add, ADD, setup.spare_ids[:1]),
         (setup.add_learner, ADD_LEARNER, setup.spare_ids[:1]),
         (setup.promote, ADD, (learners or setup.spare_ids)[:1]),
@@ -48,7 +52,7 @@ def _singles(setup: Setup) -> list[ConfChangeSingle]:
         (setup.remove_two, REMOVE, voters[-2:]),
         (setup.remove_leader, REMOVE, voters[:1]),
     )
-    return [ConfChangeSingle(kind, target) for switch, kind, ids in wanted if switch for target in ids]
+    return [ConfChangeSingle(kind, target) for is_enabled, kind, ids in choices if is_enabled for target in ids]
 
 
 def _changes(current: ConfState, change: ConfChangeSingle) -> bool:
@@ -64,7 +68,7 @@ def _single(setup: Setup, change: ConfChangeSingle) -> ConfChange | ConfChangeV2
 
 
 def _replacements(setup: Setup, current: ConfState) -> list[ConfChangeV2]:
-    """Replace the last voter by the first of the learners and spares."""
+    """Return the joint change that replaces the last voter by the first learner or spare, if it is enabled and possible."""
     old = setup.conf_state.voters[-1]
     new = (*setup.conf_state.learners, *setup.spare_ids)[:1]
     if not (setup.replace and new) or old not in current.voters or new[0] in current.voters:

@@ -1,6 +1,9 @@
-"""The clients' view as a component: the applied entries and the results of reads.
+"""The client in the Raft model: an observer that checks Raft's guarantees to its users.
 
-Members report in the same step which entries they apply and which reads they serve. The component sends only reads.
+Whenever a member applies an entry or serves a read, it reports that to this component within the same step. The client keeps
+the sequence of entries that were applied anywhere, so it notices a gap, an acknowledged write that is replaced, and a stale
+read. Its state then becomes `Contradicted`, which the invariants in `properties` reject. The only requests that it sends are
+reads.
 """
 
 from __future__ import annotations
@@ -16,7 +19,7 @@ READ_AGAIN = "read_again"
 
 
 class Ask(NamedTuple):
-    """To a member: a linearizable read, sent for the first time or again."""
+    """A request to a member for a linearizable read. `again` marks a retry."""
 
     read: int
     again: bool
@@ -33,7 +36,7 @@ class Applied(NamedTuple):
 
 
 class Served(NamedTuple):
-    """From a member: the read is served from the state as of an index."""
+    """A member's report that it has served a read from its state as of `index`."""
 
     read: int
     index: int  # type: ignore[assignment]  # the field hides tuple.index
@@ -55,19 +58,19 @@ class Client(NamedTuple):
     waiting: tuple[Read, ...] = ()
 
     def __str__(self) -> str:
-        waiting = "".join(f", read {each.number} at member {each.member} from {each.least} on" for each in self.waiting)
+        waiting = "".join(f", read {read.number} at member {read.member} from {read.least} on" for read in self.waiting)
         return f"{len(self.applied)} applied{waiting}"
 
 
 class Contradicted(NamedTuple):
-    """A property is violated: its id, and how."""
+    """The client's final state after a violation: the id of the property, and a description."""
 
     promise: str
     how: str
 
 
 def events(state: system.Local, members: tuple[int, ...]) -> Iterator[system.Event]:
-    """Send a new read to a member, or repeat a pending one."""
+    """Yield the client's events: a new read at each member, and a retry of each pending read."""
     if isinstance(state, Client):
         for member in members:
             yield system.Event(READ, member, "reads")
@@ -80,9 +83,9 @@ def step(state: Client, event: system.Event) -> system.Step:
     if event.name == READ:
         assert isinstance(event.argument, int)
         read = Read(state.asked + 1, event.argument, len(state.applied))
-        asks = state._replace(asked=read.number, waiting=(*state.waiting, read))
-        return system.Step(asks, (_ask(read, again=False),))
-    [read] = [each for each in state.waiting if each.number == event.argument]
+        after = state._replace(asked=read.number, waiting=(*state.waiting, read))
+        return system.Step(after, (_ask(read, again=False),))
+    [read] = [pending for pending in state.waiting if pending.number == event.argument]
     return system.Step(state, (_ask(read, again=True),))
 
 
@@ -119,10 +122,10 @@ def _describe_entry(entry: Entry) -> str:
 
 
 def _after_served(state: Client, served: Served) -> system.Local:
-    read = next((each for each in state.waiting if each.number == served.read), None)
+    read = next((pending for pending in state.waiting if pending.number == served.read), None)
     if read is None:
         return state  # an earlier attempt was served
     if served.index < read.least:
         how = f"read {read.number} is served at index {served.index}, but {read.least} was applied before it was sent"
         return Contradicted("reads_are_linearizable", how)
-    return state._replace(waiting=tuple([each for each in state.waiting if each != read]))
+    return state._replace(waiting=tuple([pending for pending in state.waiting if pending != read]))

@@ -1,6 +1,8 @@
-"""Coverage labels of local steps, derived from the states before and after, the cause and the messages sent.
+"""Coverage labels for the steps of the Raft model, such as `vote_rejected` or `enters_joint`.
 
-Events are counted by their names, so labels cover only message types and the branches taken.
+A search that finds no violation says little if it never reached the interesting cases. So each step is labelled from its cause,
+the member's states before and after, and the messages sent, and the explorer reports the possible labels that never occurred.
+Events are already counted by name, so labels cover only message types and the branches taken.
 """
 
 from __future__ import annotations
@@ -29,7 +31,7 @@ _ROLES = {
 def labels(
     before: Running, cause: system.Event | system.Message, after: Running, sends: Sequence[system.Message]
 ) -> tuple[str, ...]:
-    """The labels of a step."""
+    """Return the labels of a step, without duplicates."""
     return tuple(dict.fromkeys((*_taken(cause), *_outcomes(before, after, sends))))
 
 
@@ -44,7 +46,8 @@ def _outcomes(before: Running, after: Running, sends: Sequence[system.Message]) 
     for message in sends:
         body = message.body
         if isinstance(body, Message) and body.type in _ANSWERS:
-            yield _ANSWERS[body.type][body.reject]
+            accepted, rejected = _ANSWERS[body.type]
+            yield rejected if body.reject else accepted
         if isinstance(body, Served):
             yield "read_answered"
     if after.role is not before.role or after.term > before.term:
@@ -72,9 +75,10 @@ def _membership(before: Running, after: Running) -> Iterator[str]:
 
 
 def possible(setup: Setup) -> tuple[str, ...]:
-    """The labels that steps of such a model may have."""
-    learners = (setup.learners > 0 and (setup.promote or setup.replace)) or (setup.add_learner and setup.promote)
-    heartbeats = setup.heartbeats > 0 or setup.endless_heartbeats or setup.reads > 0
+    """Return the labels that can occur with this setup."""
+    can_promote = (setup.learners > 0 and (setup.promote or setup.replace)) or (setup.add_learner and setup.promote)
+    has_heartbeats = setup.heartbeats > 0 or setup.endless_heartbeats or setup.reads > 0
+    changes_to_leave_joint = 2 if setup.explicit else 1
     groups = (
         (True, ("becomes_follower", "becomes_candidate", "becomes_leader", "steps_down", "commits", "ignored")),
         (setup.members > 1, ("MsgVote", "MsgVoteResp", "vote_granted", "vote_rejected")),
@@ -83,14 +87,14 @@ def possible(setup: Setup) -> tuple[str, ...]:
             setup.pre_vote,
             ("MsgPreVote", "MsgPreVoteResp", "becomes_pre_candidate", "pre_vote_granted", "pre_vote_rejected"),
         ),
-        (heartbeats, ("MsgHeartbeat", "MsgHeartbeatResp")),
+        (has_heartbeats, ("MsgHeartbeat", "MsgHeartbeatResp")),
         (setup.forward_proposals, ("MsgProp",)),
         (setup.transfers > 0, ("MsgTimeoutNow",)),
         (setup.compactions > 0, ("MsgSnap", "restores_snapshot")),
         (setup.reads > 0, ("MsgReadIndex", "MsgReadIndexResp", "read_answered")),
         (setup.changes > 0 and setup.replace, ("enters_joint",)),
-        (setup.changes > setup.explicit and setup.replace, ("leaves_joint",)),
+        (setup.changes >= changes_to_leave_joint and setup.replace, ("leaves_joint",)),
         (setup.changes > 0, ("changes_membership",)),
-        (setup.changes > 0 and learners, ("promotes_learner",)),
+        (setup.changes > 0 and can_promote, ("promotes_learner",)),
     )
-    return tuple(label for wanted, names in groups if wanted for label in names)
+    return tuple(label for is_possible, names in groups if is_possible for label in names)

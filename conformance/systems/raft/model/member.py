@@ -1,7 +1,10 @@
-"""Raft as a system to explore: members whose steps are taken by impl/raft itself, and optionally a client.
+"""The transition system of the Raft model: which events can happen to a member, and what each one does.
 
-A member's step restores its process, applies one event, processes the resulting Readys and exports the state. Ticks are replaced
-by their effects (a campaign, a heartbeat, the end of a lease), so that equivalent situations do not differ in a counter.
+The explorer calls `Members` with one member's state at a time. A step restores a real impl/raft node from that state, applies
+one event or message, processes the resulting Readys, and exports the new state. Ticks are replaced by their effects (a
+campaign, a heartbeat, the expiry of a lease), so that equivalent situations do not differ in a counter.
+
+An event's `costs` names the budget that limits how often it can happen on a path, such as `crashes`.
 """
 
 from __future__ import annotations
@@ -43,7 +46,8 @@ WRITE = "write"
 ANSWER = "answer"
 APPLY = "apply"
 
-TIMEOUTS, QUORUM_CHECKS = "timeouts", "quorum_checks"
+TIMEOUTS = "timeouts"
+QUORUM_CHECKS = "quorum_checks"
 """Budgets without a limit. Recovery properties exclude events by their budgets."""
 
 
@@ -72,12 +76,12 @@ class Members:
     # ---- events
 
     def events(self, component: int, state: system.Local) -> Iterator[system.Event]:
-        """The events of a member or the client in this state."""
+        """Yield the events of a member or the client in this state, except those whose budget in the setup is zero."""
         budgets = self._budgets
         return (
             event
             for event in self._events(component, state)
-            if all(budgets[each] != 0 for each in system.budgets_of(event.costs))
+            if all(budgets[budget] != 0 for budget in system.budgets_of(event.costs))
         )
 
     def _events(self, component: int, state: system.Local) -> Iterator[system.Event]:
@@ -94,7 +98,10 @@ class Members:
             yield system.Event(RESTART, costs="crashes")
         if state.leads:
             yield system.Event(STOP, costs="stops")
-        yield system.Event(RECONNECT) if state.cut_off else system.Event(CUT_OFF, costs="partitions")
+        if state.cut_off:
+            yield system.Event(RECONNECT)
+        else:
+            yield system.Event(CUT_OFF, costs="partitions")
 
     def step(self, component: int, state: system.Local, event: system.Event) -> system.Step | None:
         """Apply an event."""
@@ -145,13 +152,13 @@ class Members:
         return system.Step(*process.export())
 
     def _do(
-        self, member: int, state: Running, cause: system.Event | system.Message, happens: Callable[[Process], object]
+        self, member: int, state: Running, cause: system.Event | system.Message, effect: Callable[[Process], object]
     ) -> system.Step:
         process = self._process(member, pre_vote=state.pre_vote)
         process.restore(state)
         try:
             with suppress(ErrProposalDropped, ErrStepPeerNotFound):
-                happens(process)
+                effect(process)
             process.settle()
         except RaftPanic as panic:
             return system.Step(Panicked(str(panic)))
@@ -160,7 +167,7 @@ class Members:
 
 
 def _after_crash(setup: Setup, stored: StorageState) -> StorageState:
-    """The storage after a crash: everything stored, unless a bug of the application loses some of it."""
+    """Return the storage after a crash: everything stored, unless an injected bug of the application loses some of it."""
     bugs = setup.application
     if bugs.empty_disk_at_restart:
         return StorageState(EMPTY_HARD_STATE, Snapshot(conf_state=setup.conf_state), (Entry(0, 0),))
@@ -172,7 +179,7 @@ def _after_crash(setup: Setup, stored: StorageState) -> StorageState:
 
 
 def _clock(setup: Setup, member: int, state: Running) -> Iterator[system.Event]:
-    """Events that stand for time passing. A follower's lease must end before the follower campaigns."""
+    """Yield the events that stand for passing time. A follower's lease must expire before the follower campaigns."""
     if state.leads:
         yield system.Event(HEARTBEAT, costs=None if setup.endless_heartbeats else "heartbeats")
         if setup.check_quorum or state.node.raft.lead_transferee != NO_ID:
@@ -184,7 +191,7 @@ def _clock(setup: Setup, member: int, state: Running) -> Iterator[system.Event]:
 
 
 def would_campaign(setup: Setup, member: int, state: Running) -> bool:
-    """Whether a member campaigns at its next timeout, unless it has reached the last term."""
+    """Return whether a member would campaign at its next timeout, regardless of the bound on terms."""
     is_waiting = not state.leads and not _is_in_lease(setup, state)
     return is_waiting and setup.may_campaign(member) and member in state.config.voters.ids()
 
@@ -205,7 +212,7 @@ def _pending_work(state: Running) -> Iterator[system.Event]:
 
 
 def _requests(setup: Setup, state: Running) -> Iterator[system.Event]:
-    """The requests of clients and operators."""
+    """Yield the requests of clients and administrators."""
     raft = state.node.raft
     if state.leads or (setup.forward_proposals and raft.lead != NO_ID):
         yield system.Event(PROPOSE, costs="proposals")
@@ -218,6 +225,7 @@ def _requests(setup: Setup, state: Running) -> Iterator[system.Event]:
         yield system.Event(CHANGE, change, "changes")
     for voter in current.voters:
         yield system.Event(TRANSFER, voter, "transfers")
+    # A snapshot needs newly applied entries, all of which are already in stable storage.
     if state.applied > state.storage.snapshot.index and state.applied < state.node.raft.log.unstable.offset:
         yield system.Event(COMPACT, costs="compactions")
     if setup.report_snapshots:
@@ -246,7 +254,7 @@ def _end_lease(process: Process, _: object) -> None:
 
 
 def _leader_timeout(process: Process, _: object) -> None:
-    """The tick at which a leader checks its quorum and aborts a transfer, without that tick's heartbeat."""
+    """Run the tick at which a leader checks its quorum and aborts a transfer, without that tick's heartbeat."""
     raft = process.node.raft
     raft.election_elapsed = ELECTION_TICK - 1
     raft.heartbeat_elapsed = -1

@@ -1,4 +1,8 @@
-"""The Raft system to explore, with its environment and the properties checked."""
+"""The entry point of the Raft model: assembles the `Model` that `kubeproof explore` searches.
+
+`model` takes the fields of `Setup` as its arguments. It combines the members' transition system with its initial state, the
+bounds, the properties to check, symmetry reduction, and the functions that explain a counterexample.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +42,7 @@ class Begun(Members):
 
 @dataclass(frozen=True)
 class Bounded(Begun):
-    """Members that offer a campaign in the last term, too, so that the explorer counts it as dropped."""
+    """Members that also offer a campaign beyond the last term, so that the explorer can report that the bound cut it off."""
 
     def events(self, component: int, state: system.Local) -> Iterator[system.Event]:
         yield from super().events(component, state)
@@ -46,11 +50,13 @@ class Bounded(Begun):
             yield LATER_CAMPAIGN
 
     def step(self, component: int, state: system.Local, event: system.Event) -> system.Step | None:
-        return system.Step(state, beyond=TERMS) if event == LATER_CAMPAIGN else super().step(component, state, event)
+        if event == LATER_CAMPAIGN:
+            return system.Step(state, beyond=TERMS)
+        return super().step(component, state, event)
 
 
 def model_of(setup: Setup) -> Model:
-    """The model of a setup."""
+    """Build the model for a setup."""
     first, _ = prepared(setup)
     names = [f"member {member}" for member in setup.ids]
     return Model(
@@ -72,7 +78,7 @@ def model_of(setup: Setup) -> Model:
 
 
 def _from(setup: Callable[P, Setup]) -> Callable[P, Model]:
-    """A function with the parameters of a setup; `kubeproof explore` reads their names and defaults."""
+    """Return a builder with the signature of `setup`, from which `kubeproof explore` reads the options and defaults."""
 
     @wraps(setup)
     def build(*args: P.args, **kwargs: P.kwargs) -> Model:
@@ -85,7 +91,7 @@ model = _from(Setup)
 
 
 def describe(value: object) -> str:
-    """A description of a local state or a message."""
+    """Describe a local state or a message in one line."""
     if isinstance(value, Message):
         entries = f", {len(value.entries)} entries" if value.entries else ""
         rejected = ", rejected" if value.reject else ""

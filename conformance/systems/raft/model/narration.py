@@ -1,4 +1,8 @@
-"""Steps of Raft as sentences: what happens to a member, what it does in response, and in parentheses its state after that."""
+"""Turns a counterexample of the Raft model into English, with one sentence for each step.
+
+A sentence says what happens to a member, how it reacts, and in parentheses its state afterwards. For example: "member 2 times
+out, and becomes candidate in term 1 (...)".
+"""
 
 from __future__ import annotations
 
@@ -52,7 +56,7 @@ _VOTES = {MessageType.MsgVoteResp: "vote", MessageType.MsgPreVoteResp: "pre-vote
 
 
 def narrate(path: Sequence[tuple[tuple[Local, ...], Action]]) -> list[Narrated]:
-    """Word each step of a path."""
+    """Return a sentence for each step of a path."""
     return [_narrated(states, action) for states, action in path]
 
 
@@ -63,15 +67,16 @@ def _narrated(states: tuple[Local, ...], action: Action) -> Narrated:
         assert isinstance(body, Message)
         verb = "drops" if action.name == system.DROP else "duplicates"
         return Narrated("network", f"the network {verb} {_message(body)} to member {body.to}")
-    ends = [each.step.state for each in action.taken]
-    contradictions = dict.fromkeys(each.how for each in ends if isinstance(each, client.Contradicted))
+    reached = [part.step.state for part in action.taken]
+    contradictions = dict.fromkeys(state.how for state in reached if isinstance(state, client.Contradicted))
     # The client's own steps only send a read, or take note of what a member has done.
-    [taken] = [each for each in action.taken if not isinstance(states[each.component], client.Client | client.Contradicted)]
+    [taken] = [part for part in action.taken if not isinstance(states[part.component], client.Client | client.Contradicted)]
     actor = f"member {taken.component + 1}"
     return Narrated(actor, "; ".join([f"{actor} {_predicate(states[taken.component], taken)}", *contradictions]))
 
 
 def _predicate(before: Local, taken: Taken) -> str:
+    """Return the sentence about a member's step, without its subject."""
     cause = _cause(taken.cause)
     after = taken.step.state
     if isinstance(after, Panicked):
@@ -80,7 +85,7 @@ def _predicate(before: Local, taken: Taken) -> str:
         return f"is down, and misses {cause.removeprefix('receives ')}"
     if not isinstance(after, Running):
         return cause
-    sent = [each.body for each in taken.step.sends]
+    sent = [message.body for message in taken.step.sends]
     responses = [*filter(None, map(_response, sent))]
     received = taken.cause.body if isinstance(taken.cause, system.Message) else None
     if responses and isinstance(received, Message) and received.type in (MessageType.MsgVote, MessageType.MsgPreVote):
@@ -115,7 +120,7 @@ def _membership(change: ConfChange | ConfChangeV2) -> str:
     if change == LEAVE:
         return "leave the joint configuration"
     singles = change.changes if isinstance(change, ConfChangeV2) else (change,)
-    return " and ".join(_CHANGES[each.type].format(each.node_id) for each in singles)
+    return " and ".join(_CHANGES[single.type].format(single.node_id) for single in singles)
 
 
 def _message(body: Message) -> str:
@@ -123,16 +128,20 @@ def _message(body: Message) -> str:
     if body.type in _VOTES:
         what = f"a {'rejected ' if body.reject else ''}{_VOTES[body.type]}"
     elif body.type is MessageType.MsgApp:
-        indexes = [each.index for each in body.entries]
-        entries = (
-            f"entries {indexes[0]} to {indexes[-1]}" if len(indexes) > 1 else f"entry {indexes[0]}" if indexes else "no entry"
-        )
+        indexes = [entry.index for entry in body.entries]
+        if len(indexes) > 1:
+            entries = f"entries {indexes[0]} to {indexes[-1]}"
+        elif indexes:
+            entries = f"entry {indexes[0]}"
+        else:
+            entries = "no entry"
         what = f"an append ({entries}, commit {body.commit})"
     elif body.type is MessageType.MsgAppResp:
         what = f"{'a rejection' if body.reject else 'an acknowledgement'} of index {body.index}"
     else:
         what = _MESSAGES.get(body.type, body.type.name)
-    return f"{what}{f' for term {body.term}' if body.term else ''} from member {body.from_}"
+    term = f" for term {body.term}" if body.term else ""
+    return f"{what}{term} from member {body.from_}"
 
 
 def _changes(before: Running, after: Running) -> Iterator[str]:
@@ -152,7 +161,8 @@ def _response(body: object) -> str | None:
         return None
     if body.type in _VOTES:
         vote = _VOTES[body.type]
-        return f"{f'refuses to {vote}' if body.reject else f'{vote}s'} for member {body.to} in term {body.term}"
+        decision = f"refuses to {vote}" if body.reject else f"{vote}s"
+        return f"{decision} for member {body.to} in term {body.term}"
     if body.type is MessageType.MsgAppResp:
         return f"{'rejects' if body.reject else 'acknowledges'} index {body.index}"
     return None

@@ -1,4 +1,9 @@
-"""Prepared initial states: the first steps are taken once before the search, which reduces its depth."""
+"""Computes the initial state of a Raft search that starts with a leader already elected (the option `elected`).
+
+Exploring every interleaving of the first election would use up the search before it reaches, say, a membership change. So one
+election is run in advance: member 1 campaigns, and all messages and writes complete. The steps are kept, so that the trace of a
+counterexample can include them.
+"""
 
 from __future__ import annotations
 
@@ -15,12 +20,12 @@ _SETTLES = ("receive", WRITE, WRITTEN, ANSWER, APPLY)
 
 
 def before(setup: Setup) -> Members:
-    """The members that take the first steps: without bugs and restrictions on candidates."""
+    """Return the system that runs the first election. It has no injected bugs, and any voter may campaign."""
     return Members(replace(setup, candidates=0, bugs=()))
 
 
 def prepared(setup: Setup) -> tuple[Sequence[system.Local], list[Action]]:
-    """The first state of the search, and the actions of the implementation that lead to it."""
+    """Return the initial state of the search, and the actions of the implementation that lead to it."""
     members = before(setup)
     if not setup.elected:
         return members.initial(), []

@@ -1,6 +1,10 @@
-"""A member's process during one step: it drives the node and processes its Readys.
+"""The application around a Raft node in the explored model: it stores, sends and applies what the node's Readys contain.
 
-The order of operations is that of impl/cluster/ready_loop.py. Work of slow storage threads stays pending for a later event.
+As in etcd-io/raft, a node does no I/O itself, but hands its work to the application in a batch called Ready. For each step,
+`member` restores a `Process` from an immutable state, lets one thing happen, calls `settle`, and exports the new state.
+
+The order of operations is that of impl/cluster/ready_loop.py. The work of a slow storage thread stays pending until a later
+event, so that the explorer can interleave it with crashes and messages.
 """
 
 from __future__ import annotations
@@ -34,7 +38,7 @@ from kubeproof.impl.raft.types import (
 ELECTION_TICK = 10
 HEARTBEAT_TICK = 1
 STATES_MAX = 1 << 13
-"""The number of local states that a process remembers to return the same objects again, which the explorer recognizes faster."""
+"""How many local states a process interns. The explorer recognizes the same object faster than an equal one."""
 
 
 class Watch(NamedTuple):
@@ -82,18 +86,22 @@ class Process:
         """Continue from a local state."""
         self.storage.restore(state.storage)
         self.node.restore_state(state.node)
-        self.writes, self.answers, self.applies = list(state.writes), list(state.answers), list(state.applies)
-        self.ready, self.reads, self.cut_off = state.ready, list(state.reads), state.cut_off
+        self.writes = list(state.writes)
+        self.answers = list(state.answers)
+        self.applies = list(state.applies)
+        self.ready = state.ready
+        self.reads = list(state.reads)
+        self.cut_off = state.cut_off
         self.applied = max(state.applied, state.storage.snapshot.index)
         if state.ready is not None and state.ready.committed_entries:
             self.applied = state.ready.committed_entries[-1].index
         self._sent = []
 
     def export(self) -> tuple[Running, tuple[system.Message, ...]]:
-        """The local state reached, and the messages sent."""
+        """Return the local state that was reached, and the messages that were sent."""
         node = canonical(self.node.export_state(), self.setup)
-        in_hand = tuple(self.writes), tuple(self.answers), tuple(self.applies), self.ready, tuple(self.reads)
-        state = Running(self.id, node, self.storage.export(), *in_hand, self.pre_vote, self.cut_off)
+        pending_work = tuple(self.writes), tuple(self.answers), tuple(self.applies), self.ready, tuple(self.reads)
+        state = Running(self.id, node, self.storage.export(), *pending_work, self.pre_vote, self.cut_off)
         if len(self._states) == STATES_MAX:
             self._states.clear()
         return self._states.setdefault(state, state), tuple(self._sent)
@@ -183,9 +191,9 @@ class Process:
         self._store(work.snapshot, work.entries, HardState(work.term, work.vote, work.commit))
         if not self.setup.application.sent_before_written:
             self._send(self._to_others(work.responses))
-        answers = tuple([message for message in work.responses if message.to == self.id])
-        if answers:
-            self.answers.append(answers)
+        own_responses = tuple([message for message in work.responses if message.to == self.id])
+        if own_responses:
+            self.answers.append(own_responses)
             if not self._is_slow(self.setup.slow_answers):
                 self.deliver_answers()
 

@@ -1,4 +1,11 @@
-"""Properties of Raft on the local states of one or two members and of the client."""
+"""The invariants that the explorer checks in every state of the Raft model.
+
+They are the safety properties of the Raft paper's figure 3, etcd's rules for membership changes, and the guarantees to clients.
+Each is a predicate on the local states of one or two members, or of the client.
+
+The witnesses at the end are states that a search must reach, such as an elected leader. They show that the invariants do not
+hold only because nothing has happened.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +20,7 @@ from kubeproof.impl.raft.types import Entry, EntryType, StateType
 
 
 def of_running(holds: Callable[[Running], bool]) -> Callable[[Local], bool]:
-    """A property of a running member. It holds for stopped and panicked members; panics violate a property of their own."""
+    """Make a predicate hold trivially for stopped and panicked members. Panics violate a property of their own."""
 
     @wraps(holds)
     def of_any(state: Local) -> bool:
@@ -23,7 +30,7 @@ def of_running(holds: Callable[[Running], bool]) -> Callable[[Local], bool]:
 
 
 def of_two_running(holds: Callable[[Running, Running], bool]) -> Callable[[Local, Local], bool]:
-    """A property of two running members."""
+    """Make a predicate on two members hold trivially unless both are running."""
 
     @wraps(holds)
     def of_any(one: Local, other: Local) -> bool:
@@ -51,9 +58,10 @@ def log_matching(one: Running, other: Running) -> bool:
         return True
     mine = one.log
     theirs = other.log
-    begin = theirs[0].index - mine[0].index
-    side_by_side = zip(mine[max(0, begin) :], theirs[max(0, -begin) :], strict=False)
-    return _agree(mine, theirs, max([own.index for own, its in side_by_side if own.term == its.term], default=0))
+    offset = theirs[0].index - mine[0].index  # The logs may be compacted at different indexes.
+    side_by_side = zip(mine[max(0, offset) :], theirs[max(0, -offset) :], strict=False)
+    last_shared = max([own.index for own, its in side_by_side if own.term == its.term], default=0)
+    return _agree(mine, theirs, last_shared)
 
 
 @of_two_running
@@ -75,9 +83,9 @@ def _complete(leader: Running, member: Running) -> bool:
 
 
 def _agree(mine: tuple[Entry, ...], theirs: tuple[Entry, ...], last: int) -> bool:
-    """Whether two logs are identical up to an index, where both have entries.
+    """Return whether two logs are identical up to an index, where both have entries.
 
-    Of a compacted prefix only the last term is known.
+    A log's first entry stands for its compacted prefix, so only its term is compared.
     """
     first = max(mine[0].index, theirs[0].index)
     last = min(last, mine[-1].index, theirs[-1].index)
@@ -137,9 +145,9 @@ def no_panic(state: Local) -> bool:
 # ---- properties of clients
 
 
-def keeps(promise: str) -> Callable[[Local], bool]:
-    """The client's reports did not violate this property."""
-    return lambda state: not (isinstance(state, Contradicted) and state.promise == promise)
+def keeps(property_id: str) -> Callable[[Local], bool]:
+    """Return the predicate that the client has found no violation of the property with this id."""
+    return lambda state: not (isinstance(state, Contradicted) and state.promise == property_id)
 
 
 PANIC = Property("no_panic", "No member panics.", no_panic)
@@ -173,13 +181,15 @@ CLIENT = (
 
 
 def always(setup: Setup) -> tuple[Property, ...]:
-    """The invariants. `commit_quorum` needs a fixed membership: a new quorum need not have what an old one has acknowledged."""
-    return (
-        PANIC,
-        *PAPER,
-        *(MEMBERSHIP if setup.changes else (COMMIT_QUORUM,)),
-        *(CLIENT if setup.has_client else ()),
-    )
+    """Return the invariants. `commit_quorum` needs a fixed membership: a new quorum may lack what an old one acknowledged."""
+    invariants = [PANIC, *PAPER]
+    if setup.changes:
+        invariants += MEMBERSHIP
+    else:
+        invariants.append(COMMIT_QUORUM)
+    if setup.has_client:
+        invariants += CLIENT
+    return tuple(invariants)
 
 
 # ---- witnesses
@@ -208,21 +218,21 @@ def snapshot_installed(state: Local) -> bool:
 
 
 def sometimes(setup: Setup) -> tuple[Property, ...]:
-    """States that a meaningful search must reach."""
+    """Return the witnesses: the states that a meaningful search with this setup must reach."""
     first = setup.conf_state
-    gone = first.voters[-1]
+    replaced = first.voters[-1]
 
     def joint_left(state: Local) -> bool:
         return (
             isinstance(state, Running)
             and not state.config.is_joint
             and setup.replace
-            and gone not in state.config.voters.incoming
+            and replaced not in state.config.voters.incoming
         )
 
     def promoted(state: Local) -> bool:
         return isinstance(state, Running) and any(
-            each in state.config.voters.incoming for each in (*first.learners, *setup.spare_ids)
+            member in state.config.voters.incoming for member in (*first.learners, *setup.spare_ids)
         )
 
     def answered(state: Local) -> bool:
@@ -231,14 +241,18 @@ def sometimes(setup: Setup) -> tuple[Property, ...]:
     def transferred(state: Local) -> bool:
         return isinstance(state, Running) and state.leads and state.id != 1 and state.term > 1
 
-    wanted = (
+    changes_to_leave_joint = 2 if setup.explicit else 1
+    choices = (
         (True, Property("elected", "A leader is elected.", elected)),
         (setup.proposals > 0, Property("committed", "A proposal is committed.", committed)),
         (setup.changes > 0 and setup.replace, Property("joint", "The membership becomes joint.", joint)),
-        (setup.changes > setup.explicit and setup.replace, Property("joint_left", "A joint membership is left.", joint_left)),
+        (
+            setup.changes >= changes_to_leave_joint and setup.replace,
+            Property("joint_left", "A joint membership is left.", joint_left),
+        ),
         (setup.changes > 0 and setup.promote, Property("promoted", "A learner becomes a voter.", promoted)),
         (setup.compactions > 0, Property("snapshot_installed", "A follower installs a snapshot.", snapshot_installed)),
         (setup.reads > 0, Property("answered", "A read gets a response.", answered)),
         (setup.transfers > 0, Property("transferred", "Another member is leader after a transfer.", transferred)),
     )
-    return tuple(witness for switch, witness in wanted if switch)
+    return tuple(witness for is_expected, witness in choices if is_expected)

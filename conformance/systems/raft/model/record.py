@@ -1,4 +1,8 @@
-"""Converts a path through the state space to a Run of Raft, for the trace checker and for readers."""
+"""Converts a path of the Raft model, such as a counterexample, into a trace in the Run format.
+
+The search records no events. So the steps of the path are executed again with tracing enabled, and the faults of the
+environment are added. `kubeproof check` can then confirm the violation independently, and a report can draw it.
+"""
 
 from __future__ import annotations
 
@@ -23,10 +27,10 @@ def record(setup: Setup, actions: Sequence[Action]) -> list[raft_events.Event]:
     events: list[raft_events.Event] = []
     recorder = _Observer(events)
     watch = Watch(recorder.trace, recorder.observe)
-    _, way = prepared(setup)
-    begun = replace(before(setup), watch=watch)
-    states = list(begun.initial())
-    _retake(recorder, begun, states, way)
+    _, preparation = prepared(setup)
+    preparing = replace(before(setup), watch=watch)
+    states = list(preparing.initial())
+    _retake(recorder, preparing, states, preparation)
     _retake(recorder, Members(setup, watch), states, actions)
     return events
 

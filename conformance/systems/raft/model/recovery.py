@@ -1,4 +1,9 @@
-"""Recovery properties: the states from which a cluster must be able to recover, and the goals (AG EF: some path leads there)."""
+"""The recovery properties of the Raft model, which find states in which a cluster is stuck permanently.
+
+Each says that from every state that satisfies `when`, some path reaches the `goal` (AG EF in temporal logic). For example,
+while a majority is up, a leader can be elected and commit. The path must not use the events whose budgets are listed in
+`without`, so that a recovery which needs a lucky crash does not count.
+"""
 
 from __future__ import annotations
 
@@ -9,17 +14,17 @@ from kubeproof.impl.raft.quorum import VoteResult
 
 
 def recoverable(setup: Setup) -> tuple[Recoverable, ...]:
-    """The recovery properties of a setup with `recovery`."""
+    """Return the recovery properties that apply to a setup. There are none unless it sets `recovery`."""
     if not setup.recovery:
         return ()
-    wanted = [] if setup.candidates else [_commits_again(setup)]  # every voter may have to campaign
+    properties = [] if setup.candidates else [_commits_again(setup)]  # every voter may have to campaign
     if setup.check_quorum and not setup.changes:
-        wanted.append(_all_follow(setup))
+        properties.append(_all_follow(setup))
     if setup.replace and not setup.explicit:
-        wanted.append(_joint_is_left(setup))
+        properties.append(_joint_is_left(setup))
     if setup.remove_leader:
-        wanted.append(_removed_leader_steps_down())
-    return tuple(wanted)
+        properties.append(_removed_leader_steps_down())
+    return tuple(properties)
 
 
 def _commits_again(setup: Setup) -> Recoverable:
@@ -73,7 +78,7 @@ def _running(states: tuple[Local, ...]) -> list[Running]:
 
 
 def _commits(state: Local) -> bool:
-    """Whether the member is leader and has committed an entry of its term."""
+    """Return whether the member is leader and has committed an entry of its term."""
     return (
         isinstance(state, Running)
         and state.leads
@@ -82,7 +87,7 @@ def _commits(state: Local) -> bool:
 
 
 def _can_elect(setup: Setup, states: tuple[Local, ...], terms: int = 1) -> bool:
-    """Whether terms are left to campaign in, and each running voter's membership has a running quorum."""
+    """Return whether terms are left to campaign in, and each running voter's membership has a running quorum."""
     up = _running(states)
     votes = {member.id: True for member in up}
     voters = [member for member in up if member.id in member.config.voters.ids()]
@@ -95,7 +100,7 @@ def _can_elect(setup: Setup, states: tuple[Local, ...], terms: int = 1) -> bool:
 
 
 def _most_follow(states: tuple[Local, ...]) -> bool:
-    """Whether a majority follows one leader."""
+    """Return whether a majority follows one leader."""
     up = _running(states)
     return any(2 * _followers(leader, up) > len(states) for leader in up if leader.leads)
 
@@ -106,7 +111,7 @@ def _one_leader(states: tuple[Local, ...]) -> bool:
 
 
 def _followers(leader: Running, members: list[Running]) -> int:
-    """The number of members that follow the leader, itself included."""
+    """Count the members that follow the leader, itself included."""
     return sum((member.term, member.node.raft.lead) == (leader.term, leader.id) for member in members)
 
 
