@@ -1,10 +1,13 @@
-"""Owners and their objects, in the terms of models/ownership.py.
+"""The refinement mapping from owner references and the garbage collector to models/ownership.py.
 
-What a client has read is explained when its deletion arrives. The deletion names the version that was read, so the object has
-not changed since. An owner that was absent when the garbage collector looked it up is absent for good.
+With it, `explore --refines ownership` checks adoption, orphaning and collection, such as that no object with a live owner is
+collected. abstraction.py explains how a mapping works.
 
-The local state of an explored garbage collector determines its work queue, and the removals that it has yet to observe. Its
-watches have every later write among their pending events, so that state implies the stored objects, too.
+The reads of a client are mapped when its deletion arrives. That is sound because the deletion names the version that was read,
+so the object has not changed since, and because an owner that was absent at its look-up stays absent.
+
+For liveness, the garbage collector's own steps are mapped too. Its local state gives its work queue, and the removals that it
+has yet to observe. Its cache plus its pending watch events also give the stored objects.
 """
 
 from __future__ import annotations
@@ -39,23 +42,25 @@ STOPPED: Tuples = {spec.runs: (), spec.event: (), spec.queued: ()}
 
 
 class Ownership(OfStore):
-    """Every object may own others."""
+    """Maps the owner references of objects of all kinds."""
 
     specification = spec.ownership
 
     def state(self) -> Tuples:
-        references = [(each, owner) for each, write in self.last.items() for owner in owners(write.value)]
+        references = [(object_uid, owner) for object_uid, write in self.last.items() for owner in owners(write.value)]
         return {
             spec.created: self.last,
-            spec.removed: [each for each, write in self.last.items() if write.new is None],
-            spec.orphaning: [each for each, write in self.last.items() if is_orphaning(write.value)],
-            spec.owner: [(each, owner["uid"]) for each, owner in references],
-            spec.controls: [(each, owner["uid"]) for each, owner in references if owner.get("controller")],
+            spec.removed: [object_uid for object_uid, write in self.last.items() if write.new is None],
+            spec.orphaning: [object_uid for object_uid, write in self.last.items() if is_orphaning(write.value)],
+            spec.owner: [(object_uid, owner["uid"]) for object_uid, owner in references],
+            spec.controls: [(object_uid, owner["uid"]) for object_uid, owner in references if owner.get("controller")],
         }
 
     def follow(self, writes: Sequence[Write], step: object) -> Iterator[Proposal]:
         # The first objects are not in the order of their creation. A graceful deletion is two writes of one request.
-        yield from (("create", {"o": uid(write.value)}) for write in writes if write.creates)
+        for write in writes:
+            if write.creates:
+                yield "create", {"o": uid(write.value)}
         self._before = {uid(write.value): write.old for write in reversed(writes)}
         yield from super().follow(writes, step)
 
@@ -69,7 +74,7 @@ class Ownership(OfStore):
         return isinstance(program, Manager) and program.controller_names == [COLLECTOR]
 
     def explain_other(self, taken: Transition) -> Explained:
-        """The step of a garbage collector."""
+        """Map a step of the garbage collector by comparing its local states before and after."""
         _, before, _, (after, *_) = taken
         old = _read_collector(before)
         new = _read_collector(after)
@@ -81,12 +86,12 @@ class Ownership(OfStore):
             known = STOPPED
             queued: Set[str] = set()
         else:
-            proposals = [("observe_removal", client | {"w": each}) for each in sorted(old.removals - new.removals)]
+            proposals = [("observe_removal", client | {"w": object_uid}) for object_uid in sorted(old.removals - new.removals)]
             # A removal is among the events from the write on, which is a step of the API server.
             known = _describe_collector(new._replace(removals=old.removals | new.removals, queued=old.queued))
             queued = old.queued & new.owners.keys()
-        proposals += [("enqueue", client | {"o": each}) for each in sorted(new.queued - queued)]
-        proposals += [("dequeue", client | {"o": each}) for each in sorted(queued - new.queued)]
+        proposals += [("enqueue", client | {"o": object_uid}) for object_uid in sorted(new.queued - queued)]
+        proposals += [("dequeue", client | {"o": object_uid}) for object_uid in sorted(queued - new.queued)]
         return Explained.of({**known, **_describe_store(new)}, proposals, _describe_collector(new))
 
 
@@ -99,7 +104,10 @@ class _Collector(NamedTuple):
 
 
 def _read_collector(state: Any) -> _Collector | None:
-    """Return None if it does not run. An object counts as queued during its sync, and while a new reference is on its way."""
+    """Summarize a garbage collector's local state, or return None if it does not run.
+
+    An object counts as queued during its sync, and while a watch event with a new owner reference is pending.
+    """
     managing = state.before if isinstance(state, Suspended) else state
     assert isinstance(managing, Managing)
     if managing.workers is None:
@@ -118,9 +126,11 @@ def _read_collector(state: Any) -> _Collector | None:
     stored_owners = {uid(value): _list_owners(value) for value in stored.values()}
     (worker,) = managing.workers.workers
     keys = [*worker.queue.due, *(key for key, _ in worker.queue.waiting)]
-    places = {(key.resource.everywhere, key.key) for key in keys if isinstance(key, Item)}
-    queued = {uid(stored[place]) for place in places & stored.keys()}
-    upcoming = {each for each, listed in stored_owners.items() if listed - cached_owners.get(each, set())}
+    queued_keys = {(key.resource.everywhere, key.key) for key in keys if isinstance(key, Item)}
+    queued = {uid(stored[queued_key]) for queued_key in queued_keys & stored.keys()}
+    upcoming = {
+        object_uid for object_uid, owner_uids in stored_owners.items() if owner_uids - cached_owners.get(object_uid, set())
+    }
     return _Collector(stored_owners, removals, queued | upcoming)
 
 
@@ -131,36 +141,41 @@ def _list_owners(value: Object) -> set[str]:
 def _describe_collector(collector: _Collector) -> Tuples:
     return {
         spec.runs: [CLIENT],
-        spec.event: [(CLIENT, each) for each in collector.removals],
-        Partly(spec.queued): [(CLIENT, each, each in collector.queued) for each in collector.owners],
+        spec.event: [(CLIENT, object_uid) for object_uid in collector.removals],
+        Partly(spec.queued): [(CLIENT, object_uid, object_uid in collector.queued) for object_uid in collector.owners],
     }
 
 
 def _describe_store(collector: _Collector) -> Tuples:
-    """A collector watches the kinds of all owners, so an owner that it does not know is removed."""
+    """Return the stored objects as a collector implies them. It watches all kinds of owners, so an unknown one is removed."""
     objects = {*collector.owners}.union(*collector.owners.values())
     return {
-        Partly(spec.removed): [(each, each not in collector.owners) for each in objects],
-        **{Partly(spec.owner, each): [(each, owner, True) for owner in listed] for each, listed in collector.owners.items()},
+        Partly(spec.removed): [(object_uid, object_uid not in collector.owners) for object_uid in objects],
+        **{
+            Partly(spec.owner, object_uid): [(object_uid, owner, True) for owner in owner_uids]
+            for object_uid, owner_uids in collector.owners.items()
+        },
     }
 
 
 def _referred(write: Write) -> Iterator[Proposal]:
-    """The changes of an object's references, and the beginning of a deletion that leaves its own objects alone."""
+    """Map the changes of an object's owner references, and the start of a deletion that orphans its dependents."""
     dependent = uid(write.value)
     before, after = ({owner["uid"]: owner for owner in owners(value)} for value in (write.old, write.new))
-    yield from (("release", {"o": dependent, "w": each}) for each in before if each not in after)
-    for each, owner in after.items():
-        if each not in before:
-            yield "adopt" if owner.get("controller") else "add_owner", {"o": dependent, "w": each}
+    for owner_uid in before:
+        if owner_uid not in after:
+            yield "release", {"o": dependent, "w": owner_uid}
+    for owner_uid, owner in after.items():
+        if owner_uid not in before:
+            yield "adopt" if owner.get("controller") else "add_owner", {"o": dependent, "w": owner_uid}
     if is_orphaning(write.new) and not is_orphaning(write.old):
         yield "delete_orphaning", {"w": dependent}
 
 
 def _removed(write: Write, before: Object | None) -> Iterator[Proposal]:
-    """The removal of an object that the request has found as `before`: by a controller, the garbage collector, or others."""
+    """Map the removal of an object, depending on who has requested it. `before` is its version when the request arrived."""
     removed = uid(write.value)
-    listed = owners(write.old)
+    references = owners(write.old)
     if is_orphaning(write.old):
         yield "finish_orphaning", {"w": removed}
         return
@@ -169,9 +184,10 @@ def _removed(write: Write, before: Object | None) -> Iterator[Proposal]:
         return
     if before and at(write.body, "preconditions", "resourceVersion") == before["metadata"]["resourceVersion"]:
         yield "get", {"g": CLIENT, "o": removed}
-    arguments = {"g": CLIENT, "o": removed, "w": listed[0]["uid"] if listed else None}
+    arguments = {"g": CLIENT, "o": removed, "w": references[0]["uid"] if references else None}
     if write.actor == COLLECTOR:
-        yield from (("look_up", {"g": CLIENT, "w": each["uid"]}) for each in listed)
+        for reference in references:
+            yield "look_up", {"g": CLIENT, "w": reference["uid"]}
         yield "collect", arguments
     else:
         yield "delete_controlled", arguments

@@ -1,9 +1,12 @@
-"""The pods of a ReplicaSet, and its controller's queue, cache and expectations, in the terms of models/replica_set.py.
+"""The refinement mapping from the ReplicaSet controller to models/replica_set.py.
 
-The API servers determine which pods exist. The controller's local state determines all else: its cache, its work queue, and the
-writes that it waits for. Its watches have every later write among their pending events, so that state implies the stored objects,
-too. Pods go by their names, which the explored clusters do not reuse. A step omits the pods that were deleted and
-have left the cache, since no guard counts them.
+The specification proves that a controller with a work queue, a lagging informer cache and expectations reaches its replicas and
+never exceeds them. There are two mappings (see abstraction.py). `ReplicaSetWrites` observes only writes, and serves `kubeproof
+conform` for a real controller. `ReplicaSetController` also reads the local state of an explored controller: its cache, its
+queue, and the writes that it waits for. Its cache plus its pending watch events also give the stored objects.
+
+Pods are identified by name, which the explored clusters do not reuse. A step omits the pods that were deleted and have left the
+cache, since no guard counts them.
 """
 
 from __future__ import annotations
@@ -58,8 +61,10 @@ class _StoredPods(OfStore):
         if write.kind == "replicasets":
             old = self._replicas
             self._replicas = at(write.new, "spec", "replicas") or 0
-            yield from (("scale_up", {"x": replica}) for replica in range(old, self._replicas))
-            yield from (("scale_down", {"x": replica}) for replica in range(self._replicas, old))
+            for replica in range(old, self._replicas):
+                yield "scale_up", {"x": replica}
+            for replica in range(self._replicas, old):
+                yield "scale_down", {"x": replica}
         elif _is_own(write.old) != _is_own(write.new):
             pod = name(write.value)
             self._is_present[pod] = _is_own(write.new)
@@ -129,7 +134,7 @@ class ReplicaSetController(_StoredPods):
         return self._in_flight
 
     def explain_other(self, taken: Transition) -> Explained:
-        """A step of the controller."""
+        """Map a step of the controller by comparing its local states before and after."""
         _, before, cause, (after, sends, *_) = taken
         body = cause.body if isinstance(cause, Message) else None
         if isinstance(body, Notification):
@@ -144,8 +149,8 @@ class ReplicaSetController(_StoredPods):
         if old is None:
             known = {**_describe_store(new, new.cached | new.upcoming), spec.leads: ()}
             return _explain(known, [("start", {})], _describe_controller(new, new.cached))
-        requests = [each.body.request for each in sends if isinstance(each.body, Asked)]
-        requested = [pod for each in requests if isinstance(each, Sent) and (pod := _find_requested_pod(each))]
+        requests = [message.body.request for message in sends if isinstance(message.body, Asked)]
+        requested = [pod for request in requests if isinstance(request, Sent) and (pod := _find_requested_pod(request))]
         return _explain_leader(old, new, requested)
 
 
@@ -166,14 +171,17 @@ class _Controller(NamedTuple):
 
 @lru_cache(1 << 12)
 def _read_controller(state: Any) -> _Controller | None:
-    """Return None if it does not run. During a sync the key counts as queued, and the responses add to its writes."""
+    """Summarize a controller's local state, or return None if it does not run.
+
+    During a sync the key counts as queued, and the responses so far add to its writes.
+    """
     managing = state.before if isinstance(state, Suspended) else state
     assert isinstance(managing, Managing)
     if managing.workers is None:
         return None
     cache = {resource.plural: [json.loads(text) for _, text in objects] for resource, objects in managing.workers.view}
     cached = {name(pod) for pod in cache.get("pods", ()) if _is_own(pod)}
-    cached_replicas = sum(each["spec"]["replicas"] for each in cache.get("replicasets", ()))
+    cached_replicas = sum(replica_set["spec"]["replicas"] for replica_set in cache.get("replicasets", ()))
     stored = {*cached}
     added = set()
     stored_replicas = cached_replicas
@@ -187,10 +195,10 @@ def _read_controller(state: Any) -> _Controller | None:
         elif value.get("kind") == "Pod":
             stored.discard(name(value))
     (worker,) = managing.workers.workers
-    written = {each.key.name for _, writes in worker.written for each in writes}
+    written = {write.key.name for _, writes in worker.written for write in writes}
     if isinstance(state, Suspended):
-        responses = [each.answer.body for each in state.answers if isinstance(each.answer, Got)]
-        written |= {name(each) for each in responses if each.get("kind") == "Pod"}
+        responses = [reply.answer.body for reply in state.answers if isinstance(reply.answer, Got)]
+        written |= {name(response) for response in responses if response.get("kind") == "Pod"}
     is_queued = bool(worker.queue.due or worker.queue.waiting)
     return _Controller(cached, added - cached, stored, cached_replicas, stored_replicas, written, is_queued)
 
@@ -259,7 +267,7 @@ def _find_requested_pod(sent: Sent) -> str | None:
 
 
 def lead(*proposals: Proposal) -> list[Proposal]:
-    """Return what a new leader does, from its start to its end."""
+    """Return the actions as those of a new leader, which starts just before them and stops right after."""
     controller = {"c": CONTROLLER}
     return [("start", controller), *[(action, controller | arguments) for action, arguments in proposals], ("stop", controller)]
 
@@ -275,7 +283,7 @@ def _name_new_pod(step: Abstract, state: Structure) -> Abstract:
         return step
     unused = [pod for pod in state.universes[spec.Pod] if pod != NEW and (pod,) not in state.true[spec.created]]
     pod = min(unused, default=NEW)
-    expected = {(CONTROLLER, pod if each == NEW else each) for _, each in step.after.true[spec.expects]}
+    expected = {(CONTROLLER, pod if expected_pod == NEW else expected_pod) for _, expected_pod in step.after.true[spec.expects]}
     after = replace(step.after, true=step.after.true | {spec.expects: expected})
     return replace(step, calls=(Call("create", (("c", CONTROLLER), ("p", pod))),), after=after)
 

@@ -1,10 +1,12 @@
-"""The steps of schedulers and API servers, in the terms of models/scheduling.py.
+"""The refinement mapping from schedulers and API servers to models/scheduling.py.
 
-Known of a scheduler: the pods and nodes in its cache, the pods that may be bound, and which of the others are queued or parked.
-Known of the API servers: which pods are bound or deleted, and which nodes exist. A request is answered within the step in which
-it is sent, so none is in flight when a scheduler starts, and its sender knows what the answer says.
+The specification proves that a pod is bound once, and that no node is overcommitted. To avoid arithmetic, a node is a set of
+"units", a pod takes a "share" of them, and pods fit if there is a "division" that gives each its own share. Here a unit is half
+a CPU; other resources are not compared. A node is identified by name, and has the most units that it ever has.
 
-Of the resources only CPUs are compared. A node goes by its name, and its units are the most that it ever has.
+From a scheduler's state the mapping (see abstraction.py) reads the cached pods and nodes, the pods that may be bound, and which
+others are queued or parked as unschedulable. From the API servers it reads which pods are bound or deleted, and which nodes
+exist. A request gets its response within the step that sends it, so none is in flight when a scheduler starts.
 """
 
 from __future__ import annotations
@@ -83,11 +85,13 @@ class Schedulers(OfStore):
         return ["pods that are created with a node"] if any(map(fields.node_of, self.versions("pods"))) else []
 
     def fixed(self) -> Elements:
-        """There is a division for each way to put some of the pods on nodes, so "it fits nowhere" covers all of them."""
+        """Return all elements. There is a division for each way to place some pods, so that "it fits nowhere" covers them all."""
         nodes = [*self._sizes]
-        shares = [Share(*each) for each in product(nodes, range(UNITS_MAX + 1), range(UNITS_MAX + 1))]
+        shares = [Share(*bounds) for bounds in product(nodes, range(UNITS_MAX + 1), range(UNITS_MAX + 1))]
         placements = product([*nodes, ""], repeat=len(self._requests))
-        divisions = [self._divide(dict(zip(self._requests, each, strict=True)), self._sizes) for each in placements]
+        divisions = [
+            self._divide(dict(zip(self._requests, chosen_nodes, strict=True)), self._sizes) for chosen_nodes in placements
+        ]
         return {
             spec.Pod: [*self._requests],
             spec.Node: nodes,
@@ -104,12 +108,18 @@ class Schedulers(OfStore):
             spec.has: [(share, (share.node, unit)) for share in shares for unit in range(share.first, share.end)],
             spec.node: [(share, share.node) for share in shares],
             spec.share: [
-                (each, pod, dict(each).get(pod, NO_SHARE)) for each in elements[spec.Division] for pod in self._requests
+                (division, pod, dict(division).get(pod, NO_SHARE))
+                for division in elements[spec.Division]
+                for pod in self._requests
             ],
         }
 
     def state(self) -> Tuples:
-        """In the specification a pod is pending from the start. So it is unknown whether one that is not created is deleted."""
+        """Return the stored pods and nodes.
+
+        In the specification a pod is pending from the start. So it is left unknown whether one that is not yet created is
+        deleted.
+        """
         pods = self.latest("pods")
         return {
             spec.available: [fields.name(write.value) for write in self.latest("nodes").values() if self._is_whole(write.new)],
@@ -141,28 +151,28 @@ class Schedulers(OfStore):
         return isinstance(program, SchedulerProgram)
 
     def explain_other(self, taken: Transition) -> Explained:
-        """The step of a scheduler."""
+        """Map a step of a scheduler by comparing its local states before and after."""
         scheduler, before, cause, (after, sends, *_) = taken
         body = cause.body if isinstance(cause, Message) else None
-        was = _at_rest(before)
-        is_ = _at_rest(after)
-        old = self._read_queue(was)
-        new = self._read_queue(is_)
+        old_state = _at_rest(before)
+        new_state = _at_rest(after)
+        old = self._read_queue(old_state)
+        new = self._read_queue(new_state)
         known = _known(scheduler, before, old)
         given = {*_remembered(before), *_facts(body)}
-        claims = {*_remembered(after), *(fact for each in sends for fact in _facts(each.body))}
+        claims = {*_remembered(after), *(fact for message in sends for fact in _facts(message.body))}
         if (binding := _sent(before)) and _is_error(body):
             given.add((spec.in_flight, (binding.uid, binding.node)))
-        if (looked := _looked_for(before)) and isinstance(body, Answered):
-            known[Partly(spec.in_flight, looked)] = ()
+        if (looked_up_pod := _looked_for(before)) and isinstance(body, Answered):
+            known[Partly(spec.in_flight, looked_up_pod)] = ()
             if _is_error(body):
-                given.add((spec.deleted, (looked,)))
-        division = self._divide_cache(is_.scheduler.cache) if isinstance(is_, Scheduling) else ()
-        if not isinstance(was, Scheduling) and isinstance(is_, Scheduling):
-            listed = {pod.uid: pod.node_name for pod in is_.scheduler.cache.pods}
+                given.add((spec.deleted, (looked_up_pod,)))
+        division = self._divide_cache(new_state.scheduler.cache) if isinstance(new_state, Scheduling) else ()
+        if not isinstance(old_state, Scheduling) and isinstance(new_state, Scheduling):
+            listed = {pod.uid: pod.node_name for pod in new_state.scheduler.cache.pods}
             present = [(pod, False) for pod in (*listed, *new.waiting)]
             known |= {spec.in_flight: (), spec.bound: listed.items(), Partly(spec.deleted): present}
-        proposals = [*_of_scheduler(was, is_, before, cause, after, division)]
+        proposals = [*_of_scheduler(old_state, new_state, before, cause, after, division)]
         proposals += _explain_queue(old, new, proposals)
         calls = [(action, {"s": scheduler} | arguments) for action, arguments in proposals]
         explained = Explained.of(known, calls, _known(scheduler, after, new))
@@ -173,7 +183,8 @@ class Schedulers(OfStore):
         """The units that each pod requests."""
         containers = {fields.uid(pod): pod["spec"]["containers"] for pod in self.versions("pods")}
         return {
-            pod: sum(_units(fields.at(each, "resources", "requests") or {}) for each in some) for pod, some in containers.items()
+            pod: sum(_units(fields.at(container, "resources", "requests") or {}) for container in pod_containers)
+            for pod, pod_containers in containers.items()
         }
 
     @cached_property
@@ -192,10 +203,10 @@ class Schedulers(OfStore):
         scheduler = state.scheduler
         waiting = {pod.uid for pod in scheduler.pods if not pod.node_name and not pod.is_terminating}
         waiting -= {pod.uid for pod in scheduler.cache.pods}
-        kept = {each.pod.uid for place in scheduler.queue for each in place} & waiting
+        kept = {entry.pod.uid for subqueue in scheduler.queue for entry in subqueue} & waiting
         parked = set()
         if all(self._is_whole(node.object) for node in scheduler.cache.nodes):
-            parked = {each.pod.uid for each in scheduler.queue.rejected} & waiting
+            parked = {entry.pod.uid for entry in scheduler.queue.rejected} & waiting
         return _Queue(waiting, kept - parked, parked)
 
     def _divide_cache(self, cache: CacheState) -> Division:
@@ -204,7 +215,7 @@ class Schedulers(OfStore):
         return self._divide({pod.uid: pod.node_name for pod in cache.pods}, sizes)
 
     def _divide(self, nodes: Mapping[str, str], sizes: Mapping[str, int]) -> Division:
-        """Give each pod units of its node, one pod after the other, if so many are left."""
+        """Give each pod in turn a share of its node, if enough units are left."""
         used: Counter[str] = Counter()
         division = []
         for pod, node in sorted(nodes.items()):
@@ -227,7 +238,7 @@ def _explain_queue(old: _Queue, new: _Queue, earlier: Sequence[Proposal]) -> lis
 
 
 def _known(scheduler: int, state: Any, queue: _Queue) -> dict[Symbol | Partly, Iterable[Any]]:
-    """What the local state of a scheduler determines."""
+    """Return the relations that the local state of a scheduler determines."""
     scheduling = _at_rest(state)
     if not isinstance(scheduling, Scheduling):
         return {Partly(spec.active): [(scheduler, False)]}
@@ -243,38 +254,45 @@ def _known(scheduler: int, state: Any, queue: _Queue) -> dict[Symbol | Partly, I
 
 
 def _of_scheduler(
-    was: Scheduling | str, is_: Scheduling | str, before: Any, cause: Event | Message, after: Any, division: Division
+    old_state: Scheduling | str, new_state: Scheduling | str, before: Any, cause: Event | Message, after: Any, division: Division
 ) -> Iterator[Proposal]:
-    """The actions that a step of the scheduler may be, in their order."""
-    if not isinstance(was, Scheduling) and isinstance(is_, Scheduling):
+    """Yield the actions of a scheduler's step, apart from those of its queue."""
+    if not isinstance(old_state, Scheduling) and isinstance(new_state, Scheduling):
         yield "start", {}
-    if isinstance(was, Scheduling) and not isinstance(is_, Scheduling):
+    if isinstance(old_state, Scheduling) and not isinstance(new_state, Scheduling):
         yield "stop", {}
-    if not isinstance(is_, Scheduling):
+    if not isinstance(new_state, Scheduling):
         return
-    cache = is_.scheduler.cache
-    former = was.scheduler.cache if isinstance(was, Scheduling) else CacheState()
-    sees, saw = ({node.name for node in each.nodes} for each in (cache, former))
-    yield from (("observe_node", {"n": node}) for node in sorted(sees - saw))
-    yield from (("observe_node_deletion", {"n": node}) for node in sorted(saw - sees))
+    cache = new_state.scheduler.cache
+    old_cache = old_state.scheduler.cache if isinstance(old_state, Scheduling) else CacheState()
+    new_nodes = {cached.name for cached in cache.nodes}
+    old_nodes = {cached.name for cached in old_cache.nodes}
+    for node in sorted(new_nodes - old_nodes):
+        yield "observe_node", {"n": node}
+    for node in sorted(old_nodes - new_nodes):
+        yield "observe_node_deletion", {"n": node}
     if (binding := _sent(after)) and isinstance(cause, Event):
         yield "send_binding", {"p": binding.uid, "n": binding.node}
-    if isinstance(was, Scheduling):
-        counts, counted = ({(pod.uid, pod.node_name) for pod in each.pods} for each in (cache, former))
-        gone = {uid for uid, _ in counted} - {uid for uid, _ in counts}
-        known = {pod.uid for pod in is_.scheduler.pods if not _is_withdrawn({**pod.object})}
-        if (binding := _sent(before)) and isinstance(cause, Message) and _has_failed(cause, binding, is_):
+    if isinstance(old_state, Scheduling):
+        new_pods = {(pod.uid, pod.node_name) for pod in cache.pods}
+        old_pods = {(pod.uid, pod.node_name) for pod in old_cache.pods}
+        dropped = {uid for uid, _ in old_pods} - {uid for uid, _ in new_pods}
+        known = {pod.uid for pod in new_state.scheduler.pods if not _is_withdrawn({**pod.object})}
+        if (binding := _sent(before)) and isinstance(cause, Message) and _has_failed(cause, binding, new_state):
             yield "reject_binding", {"p": binding.uid, "n": binding.node}
         elif binding and isinstance(cause, Message) and _is_error(cause.body):
             yield "lose_binding", {"p": binding.uid, "n": binding.node}
-        if (looked := _looked_for(before)) in gone:
-            yield "observe_unbound", {"p": looked}
-        yield from (("forget" if uid in known else "observe_deletion", {"p": uid}) for uid in sorted(gone))
-        deleted = {uid for _, (uid,) in _remembered(was)}
-        for uid, node in sorted(counts - counted):
+        if (looked_up_pod := _looked_for(before)) in dropped:
+            yield "observe_unbound", {"p": looked_up_pod}
+        for uid in sorted(dropped):
+            yield "forget" if uid in known else "observe_deletion", {"p": uid}
+        deleted = {uid for _, (uid,) in _remembered(old_state)}
+        for uid, node in sorted(new_pods - old_pods):
             yield "assume", {"p": uid, "n": node, "d": division}
-            if uid in deleted and uid in _maybe_bound(is_):  # it has read that the pod is gone, and observes its binding late
-                yield from (("send_binding", {"p": uid, "n": node}), ("lose_binding", {"p": uid, "n": node}))
+            if uid in deleted and uid in _maybe_bound(new_state):
+                # The scheduler has read that the pod is deleted, and only now observes its binding.
+                yield "send_binding", {"p": uid, "n": node}
+                yield "lose_binding", {"p": uid, "n": node}
 
 
 def _repel(one: Object, two: Object) -> bool:
@@ -284,12 +302,12 @@ def _repel(one: Object, two: Object) -> bool:
 
 
 def _at_rest(state: Any) -> Any:
-    """The scheduler's state, before the step that it is taking if there is one."""
+    """Return the scheduler's state, or if it is in the middle of a step, its state before that step."""
     return state.before if isinstance(state, Suspended) else state
 
 
 def _sent(state: Any) -> Pod | None:
-    """The binding whose response is awaited."""
+    """Return the binding whose response the scheduler is waiting for."""
     if isinstance(state, Suspended) and state.event.name.startswith("request") and isinstance(state.before, Scheduling):
         (_, sent), *_ = state.before.calls
         return _binding(sent)
@@ -297,7 +315,7 @@ def _sent(state: Any) -> Pod | None:
 
 
 def _looked_for(state: Any) -> str:
-    """The pod that the scheduler reads to learn whether a binding without a response has worked, or ""."""
+    """Return the pod that the scheduler is reading to learn whether a binding without a response has worked, or ""."""
     if isinstance(state, Suspended) and state.event.name == "request" and isinstance(state.before, Scheduling):
         (number, _), *_ = state.before.calls
         task = dict(state.before.scheduler.tasks)[number]
@@ -322,7 +340,7 @@ def _is_error(body: object) -> bool:
 
 
 def _maybe_bound(state: Any) -> set[str]:
-    """The pods for which a binding was sent that has not definitely failed."""
+    """Return the pods for which a binding was sent that has not definitely failed."""
     scheduler = _at_rest(state).scheduler
     sent = _sent(state)
     bindings = {task.pod.uid: task for _, task in scheduler.tasks if isinstance(task, Binding)}
@@ -331,7 +349,7 @@ def _maybe_bound(state: Any) -> set[str]:
 
 
 def _facts(body: Any) -> Iterator[Fact]:
-    """The facts that a message or a request implies."""
+    """Yield the facts that a message or a request implies."""
     request = body.request if isinstance(body, Asked) else body
     if isinstance(request, Sent) and (binding := _binding(request)):
         yield spec.in_flight, (binding.uid, binding.node)
@@ -340,11 +358,11 @@ def _facts(body: Any) -> Iterator[Fact]:
 
 
 def _remembered(state: Any) -> Iterator[Fact]:
-    """The deletions that a scheduler's state implies: it has still to see them, or binds a pod that it no longer counts."""
-    if isinstance(at_rest := _at_rest(state), Scheduling):
-        yield from _deletions(event for events in at_rest.pending for event in events)
-        counted = {pod.uid for pod in at_rest.scheduler.cache.pods}
-        bindings = [task.pod.uid for _, task in at_rest.scheduler.tasks if isinstance(task, Binding)]
+    """Yield the deletions that a scheduler's state implies: pending watch events, and pods that it binds but no longer caches."""
+    if isinstance(scheduling := _at_rest(state), Scheduling):
+        yield from _deletions(event for events in scheduling.pending for event in events)
+        counted = {pod.uid for pod in scheduling.scheduler.cache.pods}
+        bindings = [task.pod.uid for _, task in scheduling.scheduler.tasks if isinstance(task, Binding)]
         yield from ((spec.deleted, (uid,)) for uid in bindings if uid not in counted)
 
 

@@ -1,9 +1,12 @@
-"""StatefulSets and their pods, in the terms of models/stateful_set.py.
+"""The refinement mapping from StatefulSets and their pods to models/stateful_set.py.
 
-The ordinal of a pod is the identity under which its peers know it: its host name. Its name in the store may differ, which the
-specification then rejects. Writes do not tell what the controller has cached, so each of its writes is explained with the
-present pods; no property of safety depends on the age of that cache. When all informers of a script have caught up, the queue is
-empty, which the specification allows only if there is no work: so a lost wake-up is rejected.
+The specification proves that there is one pod for each ordinal, that none is deleted without a reason, and that the pods
+converge. The mapping (see abstraction.py) takes a pod's host name as its ordinal, since that is how its peers know it. If its
+name in the store differs, the specification rejects its creation.
+
+Writes do not show what the controller has cached, so each is mapped as if the cache were current; no safety property depends on
+its age. When all informers of a script have caught up, the mapping declares the work queue empty. The specification allows that
+only if no work is left, which detects a lost wake-up.
 """
 
 from __future__ import annotations
@@ -115,7 +118,7 @@ class StatefulSet(OfStore):
         if (self._stale_claims & self._members.wanted) - {*self._members.stored.values()}:
             return True
         stateful_sets = [write.new for write in self.latest("statefulsets").values()]
-        return any(is_deleted(found) or at(found, "spec", "minReadySeconds") for found in stateful_sets)
+        return any(is_deleted(stateful_set) or at(stateful_set, "spec", "minReadySeconds") for stateful_set in stateful_sets)
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         old = self._members
@@ -136,7 +139,7 @@ class StatefulSet(OfStore):
         yield from self._explain_claims()
 
     def _explain_claims(self) -> Iterator[Proposal]:
-        """A claim counts as stale from when a surplus pod owns it, until none does and its ordinal has no pod."""
+        """Map the changes of claims. One is stale from when a surplus pod owns it, until none does and its ordinal has no pod."""
         claims = [write.new for write in self.latest("persistentvolumeclaims").values() if write.new]
         holders = {owner["uid"] for claim in claims for owner in owners(claim)} & self._pods.keys()
         for pod, ordinal in self._members.stored.items():
@@ -149,18 +152,18 @@ class StatefulSet(OfStore):
             yield "collect_claim", {"i": ordinal}
 
     def _explain_deletion(self, write: Write, old: Members) -> Iterator[Proposal]:
-        """A deletion without a UID or a reason is meant for a predecessor of the same name, if there was one."""
+        """Map a deletion by the controller. Without a UID or a reason, it was meant for an earlier pod of that name, if any."""
         pod = uid(write.value)
         arguments = {"p": pod, "i": old.stored[pod]}
-        meant = at(write.body, "preconditions", "uid")
-        if meant is None:
+        intended = at(write.body, "preconditions", "uid")
+        if intended is None:
             has_reason = pod in old.failed | old.outdated or old.stored[pod] not in old.wanted
             namesakes = [other for other, last in self._pods.items() if name(last.value) == name(write.value)]
-            meant = pod if has_reason else namesakes[0]
-        if meant == pod:
+            intended = pod if has_reason else namesakes[0]
+        if intended == pod:
             yield "observe", {}
             yield "condemn", arguments
-        yield "delete", arguments | {"q": meant}
+        yield "delete", arguments | {"q": intended}
 
     def _find_members(self) -> Members:
         stateful_sets = [write.new for write in self.latest("statefulsets").values() if write.new]
@@ -184,7 +187,7 @@ class StatefulSet(OfStore):
         if strategy.get("type") == "OnDelete" or _get_ordinal(pod) in _list_ordinals(stateful_set)[:partition]:
             return False
         revisions = [write.value for write in self.latest("controllerrevisions").values()]
-        templates = [template_of(found["data"]) for found in revisions if name(found) == labels(pod).get(REVISION_LABEL)]
+        templates = [template_of(revision["data"]) for revision in revisions if name(revision) == labels(pod).get(REVISION_LABEL)]
         return template_of(stateful_set) not in templates
 
 

@@ -1,6 +1,9 @@
-"""Supplies the writes of the clusters of model/, whose API servers have a log of them in their state.
+"""Connects a refinement mapping to the explored clusters of model/, which are the system `control-plane`.
 
-A request is served within one step. So each of its writes is explained by the request, or by what others do in between.
+A mapping (see abstraction.py) follows a sequence of writes, but the explorer yields unordered transitions. Here the API servers
+keep a log of all writes in their state. So for each transition, `of_store` replays the earlier log into a fresh mapping, and
+then has it map the new writes. A request is served within one step, so each of these writes is due to that request, or to what
+others do in between.
 """
 
 from __future__ import annotations
@@ -42,7 +45,7 @@ class Served(NamedTuple):
 
 
 class OfStore(Abstraction):
-    """It follows steps that are Served, and may explain those of other components."""
+    """A mapping whose steps are `Served`. It may also map the steps of other components, such as a controller."""
 
     def lacks(self, programs: Sequence[Program]) -> list[str]:  # noqa: ARG002
         """Return what the specification does not cover of the components."""
@@ -57,17 +60,17 @@ class OfStore(Abstraction):
         return False
 
     def explain_other(self, taken: Transition) -> Explained:  # noqa: ARG002
-        """Return the step of such a component."""
+        """Map a step of a component that the specification `covers`."""
         return STUTTER
 
 
-def of_store(make: type[OfStore]) -> RefinementMap:
-    """Return the refinement mapping. The first step creates the objects that there are at the start."""
+def of_store(mapping_class: type[OfStore]) -> RefinementMap:
+    """Return the RefinementMap for a mapping class, as catalogue.py lists it. An extra first step creates the initial objects."""
 
     def leaves_out(model: Model) -> list[str]:
         if not isinstance(model.system, Programs):
             return ["other systems than control-plane"]
-        abstraction = make(_decode((_first(_api_of(model.system)),)))
+        abstraction = mapping_class(_decode((_first(_api_of(model.system)),)))
         return abstraction.lacks(model.system.programs) or abstraction.leaves_out()
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
@@ -75,42 +78,43 @@ def of_store(make: type[OfStore]) -> RefinementMap:
         api = _api_of(model.system)
         programs = model.system.programs
         decode = cache(_decode)
-        first = _first(api)
-        number = programs.index(api)
-        setup = number, None, Event("set up"), Step(api.initial())
-        others = [at for at, program in enumerate(programs) if make(()).covers(program)]
-        steps = [step for step in taken if step[0] in (number, *others)]
+        initial_objects = _first(api)
+        api_index = programs.index(api)
+        setup = api_index, None, Event("set up"), Step(api.initial())
+        covered_components = [index for index, program in enumerate(programs) if mapping_class(()).covers(program)]
+        steps = [step for step in taken if step[0] in (api_index, *covered_components)]
         logs = sorted({step.state.log for *_, step in (setup, *steps) if isinstance(step.state, Stored)}, key=repr)
-        writes = [*{repr(write): write for log in logs for write in decode((first, *log))}.values()]
-        whole = make(writes)
+        # These are the distinct writes of all explored behaviours.
+        writes = [*{repr(write): write for log in logs for write in decode((initial_objects, *log))}.values()]
+        shared_mapping = mapping_class(writes)
 
         @cache
         def explain(transition: Transition) -> Explained:
             component, before, cause, (after, sends, *_) = transition
             if not isinstance(after, Stored):
-                return whole.explain_other(transition) if component in others else STUTTER
+                return shared_mapping.explain_other(transition) if component in covered_components else STUTTER
             body = cause.body if isinstance(cause, Message) else None
             sent = body.request if isinstance(body, Asked) and isinstance(body.request, Sent) else None
-            abstraction = make(writes)
+            abstraction = mapping_class(writes)
             past = list[Write]()
             if isinstance(before, Stored):
-                past = decode((first, *before.log))
+                past = decode((initial_objects, *before.log))
                 abstraction.resume(past, Served(before, sent))
             log = _unmerge(api, before, after) if api.is_normalized and isinstance(before, Stored) else after.log
-            new = decode((first, *log))[len(past) :]
+            new = decode((initial_objects, *log))[len(past) :]
             if sent:
                 new = [write._replace(actor=actor_of(sent.agent), request=sent.request()) for write in new]
             return abstraction.take(new, Served(after, sent, [message.body for message in sends]))
 
-        world = whole.world({*map(explain, (setup, *steps))})
-        start = First(known(freeze(whole.state())), frozenset())
-        return Reading(world, [start], steps, lambda step: abstract(explain(step)), [setup], progress=make.progress)
+        world = shared_mapping.world({*map(explain, (setup, *steps))})
+        start = First(known(freeze(shared_mapping.state())), frozenset())
+        return Reading(world, [start], steps, lambda step: abstract(explain(step)), [setup], progress=mapping_class.progress)
 
     def lacks_for_goals(model: Model) -> list[str]:
         assert isinstance(model.system, Programs)
-        return make(()).lacks_for_goals(model.system.programs)
+        return mapping_class(()).lacks_for_goals(model.system.programs)
 
-    return RefinementMap(make.specification, leaves_out, read, lacks_for_goals)
+    return RefinementMap(mapping_class.specification, leaves_out, read, lacks_for_goals)
 
 
 def _api_of(system: Programs) -> Api:
@@ -133,7 +137,7 @@ def _first(api: Api) -> Changes:
 
 
 def _unmerge(api: Api, before: Stored, after: Stored) -> tuple[Changes, ...]:
-    """Return a log that continues the one before. That of a normalized state has all writes as one."""
+    """Return the log of `before`, extended by the difference to `after`. A normalized state has merged its log into one entry."""
     old, new = ({**api.first, **dict(chain(*state.log))} for state in (before, after))
     return *before.log, tuple([(key, new.get(key)) for key in sorted(old | new) if old.get(key) != new.get(key)])
 

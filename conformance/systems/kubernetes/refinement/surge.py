@@ -1,8 +1,11 @@
-"""A Deployment, the sizes of its ReplicaSets and their pods, in the terms of models/surge.py.
+"""The refinement mapping from a Deployment's rollout to models/surge.py, which proves maxSurge and that the rollout ends.
 
-Writes do not tell what a controller has cached. So each resize is explained as that of a controller which has observed all
-ReplicaSets, and the ReplicaSet controller may act on the largest size that it has not yet replaced by a later observedGeneration.
-scripted/surge.py and failover/surge.py replace both by the real caches.
+To avoid arithmetic, the specification has replicas + maxSurge slots, which it calls "places", and a ReplicaSet's size is the
+number of places that it holds. So the mapping (see abstraction.py) turns a resize by N into N `grow` or `shrink` actions.
+
+Writes do not show what a controller has cached. So each resize is mapped as if the Deployment controller had observed all
+ReplicaSets, and the ReplicaSet controller may act on the largest size since it last reported a current observedGeneration. The
+subclasses in scripted/surge.py and failover/surge.py replace both assumptions by the real caches.
 """
 
 from __future__ import annotations
@@ -33,7 +36,7 @@ HAVE_STARTED = forall(spec.Pod, lambda p: (spec.active(p) & (spec.owner(p) == sp
 
 
 class Surge(Abstraction):
-    """The places of the limit, the ReplicaSet that has each, and the active pods."""
+    """Tracks the Deployment's limits, which ReplicaSet holds each place, and the active pods."""
 
     specification = spec.surge
     kinds = ("deployments", "replicasets", "pods")
@@ -106,7 +109,7 @@ class Surge(Abstraction):
         yield from self._lower_limit()
 
     def _lower_limit(self) -> Iterator[Proposal]:
-        """A lower maxSurge reduces no ReplicaSet, so a place beyond the limit goes only when it is free."""
+        """Remove the places beyond the limit that are free. Held ones stay, since a lower maxSurge shrinks no ReplicaSet."""
         free = [place for place, holder in self._holders.items() if not holder]
         for place in free[: max(0, len(self._holders) - self._limit)]:
             del self._holders[place]
@@ -125,14 +128,19 @@ class Surge(Abstraction):
         self._replicas = size(write.value)
         self._minimum = minimum
         while len(self._holders) < self._limit:
-            self._holders[place := max(self._holders, default=0) + 1] = ""
+            place = max(self._holders, default=0) + 1
+            self._holders[place] = ""
             yield "raise_limit", {"x": place}
         yield from self._follow_template()
 
     def _follow_template(self) -> Iterator[Proposal]:
         replica_sets = [write.new for write in self.latest("replicasets").values() if write.new]
-        equal = [uid(found) for found in replica_sets if self.deployment and template_of(found) == template_of(self.deployment)]
-        latest = next(iter(equal), NOT_CREATED)
+        matching = [
+            uid(replica_set)
+            for replica_set in replica_sets
+            if self.deployment and template_of(replica_set) == template_of(self.deployment)
+        ]
+        latest = next(iter(matching), NOT_CREATED)
         if latest != self.latest_replica_set:
             self.latest_replica_set = latest
             self._is_changing = True
@@ -152,7 +160,7 @@ class Surge(Abstraction):
         if not self._is_changing:
             yield from self._lower_limit()
         yield from self._explain_availability()
-        pods = {pod for pod, its_owner in self._owners.items() if its_owner == owner}
+        pods = {pod for pod, pod_owner in self._owners.items() if pod_owner == owner}
         if reported(write.new) == len(pods & self._available):
             self.reported = (self.reported - pods) | (pods & self._available)
             yield "report", {"o": owner}
@@ -175,12 +183,12 @@ class Surge(Abstraction):
         given = {place for holder, place in self.list_given() if holder == owner}
         observed = self.find_observed(owner)
         if count == len(given):
-            news = sorted(given ^ observed)
+            changed = sorted(given ^ observed)
         elif count > len(observed):
-            news = sorted(given - observed)[: count - len(observed)]
+            changed = sorted(given - observed)[: count - len(observed)]
         else:
-            news = sorted(observed - given)[: len(observed) - count]
-        for place in news:
+            changed = sorted(observed - given)[: len(observed) - count]
+        for place in changed:
             self.observed ^= {(owner, place)}
             yield "observe_size", {"o": owner, "x": place}
 
@@ -205,7 +213,7 @@ class Surge(Abstraction):
         yield from self._explain_availability()
 
     def _explain_availability(self) -> Iterator[Proposal]:
-        """A write of a pod changes whether it is available, and so do time and the minReadySeconds of its ReplicaSet."""
+        """Map changes of availability, which come from a write of a pod, from time, or from a ReplicaSet's minReadySeconds."""
         available = {
             pod for pod in self._active if is_available(self.last[pod].new, self.last[self._owners[pod]].value, self._now)
         }
@@ -214,10 +222,13 @@ class Surge(Abstraction):
         self._available = available
 
     def list_given(self) -> list[tuple[str, int]]:
-        """Return each place that is given, after its ReplicaSet."""
+        """Return the (ReplicaSet, place) pairs of all places that are held."""
         return [(holder, place) for place, holder in self._holders.items() if holder]
 
     def _place_of(self, holder: str) -> int:
+        """Return a place of a holder, or a free one for "". If there is none, return a wrong one for the specification to
+        reject.
+        """
         return next((place for place, found in self._holders.items() if found == holder), min(self._holders, default=0))
 
 

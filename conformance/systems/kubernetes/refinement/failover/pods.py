@@ -1,6 +1,8 @@
-"""Where pods are bound and run, in the terms of models/kubelets.py and models/scheduling.py.
+"""Refinement mappings from the failover model to models/kubelets.py and models/scheduling.py.
 
-Containers are not stored, and the search omits some writes of pods. So both compare the states before and after a step.
+With them, `explore failover --refines` checks that no two pods of one name run concurrently, and that no node is overcommitted.
+Most mappings follow writes (see ../abstraction.py). These two cannot, because containers are not API objects, and the search
+omits some writes of pods. They derive the actions from the difference between the states before and after a step.
 """
 
 from __future__ import annotations
@@ -31,46 +33,69 @@ LEADER = "scheduler"
 
 
 class Kubelets(Abstraction):
-    """A kubelet has no memory, so it restarts before it starts containers. The name of a pod is its identity."""
+    """Maps containers and their pods. A pod's name is its identity.
+
+    The model's kubelets have no memory, so each start of containers is mapped as following a restart of the kubelet.
+    """
 
     specification = kubelets.kubelets
 
     def take(self, _writes: Iterable[Write], step: Moved) -> Explained:
         old = _pods(step.before)
         new = _pods(step.after)
-        ran, runs = ({(each.node, each.uid) for each in running_containers(state.items)} for state in (step.before, step.after))
+        ran, runs = (
+            {(container.node, container.uid) for container in running_containers(state.items)}
+            for state in (step.before, step.after)
+        )
         pods = old | new
-        gone = [uid for uid in old if uid not in new]
+        just_removed = [uid for uid in old if uid not in new]
         orphans = {uid for _, uid in ran | runs} - pods.keys()
-        marked = [{uid for uid, pod in some.items() if is_deleted(pod.value)} for some in (old, new)]
+        deleting_before = {uid for uid, pod in old.items() if is_deleted(pod.value)}
+        deleting_after = {uid for uid, pod in new.items() if is_deleted(pod.value)}
 
-        def calls() -> Iterator[Proposal]:
-            yield from (("stop", {"k": node, "p": uid}) for node, uid in sorted(ran - runs))
-            yield from (("delete", {"p": uid}) for uid in sorted({*marked[1], *gone} - marked[0]))
-            for uid in gone:
-                place = {"k": old[uid].node, "p": uid}
-                yield from [("stop", place), ("confirm", place)] if old[uid].node else [("remove_unbound", {"p": uid})]
-            yield from (("create", {"p": uid}) for uid in new if uid not in old)
-            yield from (("bind", {"p": uid, "k": node}) for uid, node in _bindings(old, new))
+        def generate_calls() -> Iterator[Proposal]:
+            for node, uid in sorted(ran - runs):
+                yield "stop", {"k": node, "p": uid}
+            for uid in sorted({*deleting_after, *just_removed} - deleting_before):
+                yield "delete", {"p": uid}
+            for uid in just_removed:
+                if old[uid].node:
+                    arguments = {"k": old[uid].node, "p": uid}
+                    yield "stop", arguments
+                    yield "confirm", arguments
+                else:
+                    yield "remove_unbound", {"p": uid}
+            for uid in new:
+                if uid not in old:
+                    yield "create", {"p": uid}
+            for uid, node in _bindings(old, new):
+                yield "bind", {"p": uid, "k": node}
             for node, uid in sorted(runs - ran):
-                yield from (("restart", {"k": node}), ("observe", {"k": node, "p": uid}), ("run", {"k": node, "p": uid}))
+                yield "restart", {"k": node}
+                yield "observe", {"k": node, "p": uid}
+                yield "run", {"k": node, "p": uid}
 
-        def tuples(*, is_after: bool) -> Tuples:
-            known, removed = (pods, gone) if is_after else (old, [])
+        def describe(*, is_after: bool) -> Tuples:
+            created = pods if is_after else old
+            removed = just_removed if is_after else []
+            deleting = deleting_after if is_after else deleting_before
             return {
                 kubelets.identity: [(uid, pods[uid].name if uid in pods else uid) for uid in (*pods, *orphans)],
-                kubelets.created: [*known, *orphans],
+                kubelets.created: [*created, *orphans],
                 kubelets.removed: [*removed, *orphans],
-                kubelets.bound: _bindings({}, known),
-                kubelets.deleting: [*marked[is_after], *removed],
+                kubelets.bound: _bindings({}, created),
+                kubelets.deleting: [*deleting, *removed],
                 kubelets.runs: runs if is_after else ran,
             }
 
-        return Explained.of(tuples(is_after=False), calls(), tuples(is_after=True))
+        return Explained.of(describe(is_after=False), generate_calls(), describe(is_after=True))
 
 
 def _show_pending_pods(_component: int, state: Local) -> Part:
-    """The specification has no action that creates a pod, so a step does not tell which pods exist."""
+    """Return the pods and nodes of a state, for the liveness check.
+
+    The specification has no action that creates a pod, so steps alone do not tell which pods exist.
+    """
     assert isinstance(state, State)
     pods = _pods(state)
     nodes = _list_nodes(state)
@@ -81,7 +106,7 @@ def _show_pending_pods(_component: int, state: Local) -> Part:
 
 
 class Scheduling(Abstraction):
-    """Each binding is that of a scheduler that has just listed all pods."""
+    """Maps each binding as that of a new scheduler which has just listed all pods."""
 
     specification = scheduling.scheduling
     progress = Progress(_show_pending_pods)
@@ -91,25 +116,26 @@ class Scheduling(Abstraction):
         new = _pods(step.after)
         pods = old | new
         leader = {"s": LEADER}
-        ended = [{uid for uid, pod in some.items() if has_ended(pod.value)} for some in (old, pods)]
-        ended[1] |= old.keys() - new.keys()
-        usable = _list_usable_nodes(step.before), _list_usable_nodes(step.after)
-        calls: list[Proposal] = [("delete", {"p": uid}) for uid in sorted(ended[1] - ended[0])]
-        calls += [("add_node", {"n": node}) for node in sorted(usable[1] - usable[0])]
-        calls += [("delete_node", {"n": node}) for node in sorted(usable[0] - usable[1])]
+        ended_before = {uid for uid, pod in old.items() if has_ended(pod.value)}
+        ended_after = {uid for uid, pod in pods.items() if has_ended(pod.value)} | (old.keys() - new.keys())
+        usable_before = _list_usable_nodes(step.before)
+        usable_after = _list_usable_nodes(step.after)
+        calls: list[Proposal] = [("delete", {"p": uid}) for uid in sorted(ended_after - ended_before)]
+        calls += [("add_node", {"n": node}) for node in sorted(usable_after - usable_before)]
+        calls += [("delete_node", {"n": node}) for node in sorted(usable_before - usable_after)]
         for uid, node in _bindings(old, new):
-            place = {"p": uid, "n": node}
+            binding = {"p": uid, "n": node}
             calls += ("start", leader), ("observe_node", leader | {"n": node})
-            calls += ("assume", leader | place | {"d": node}), ("send_binding", leader | place)
-            calls += ("bind", place), ("stop", leader)
+            calls += ("assume", leader | binding | {"d": node}), ("send_binding", leader | binding)
+            calls += ("bind", binding), ("stop", leader)
         fixed = {scheduling.active: (), scheduling.in_flight: (), **_describe_capacity(pods, _list_nodes(step.before))}
-        before = _describe_store(old, ended[0], usable[0])
-        after = _describe_store(pods, ended[1], usable[1])
+        before = _describe_store(old, ended_before, usable_before)
+        after = _describe_store(pods, ended_after, usable_after)
         return Explained.of({**fixed, **before}, calls, {**fixed, **after})
 
 
 def _describe_capacity(pods: dict[str, Item], nodes: Sequence[str]) -> Tuples:
-    """A node is one unit, which a pod needs for itself. Each node has a division, which gives it to the pending pods."""
+    """Return the capacity relations. A node is one unit, which a pod fills. Its division gives it to the pending pods."""
     return {
         scheduling.repels: (),  # the pods of these workloads have no anti-affinity
         scheduling.has: [(node, node) for node in nodes],
@@ -137,7 +163,7 @@ def _lack_for_bindings(model: Model) -> list[str]:
 
 
 def _pods(state: State) -> dict[str, Item]:
-    """A pod that only waits for its Job to count it has left its node."""
+    """Return the pods by UID, without those that have left their node and only wait for their Job to count them."""
     return {uid: pod for uid, pod in pods_of(state).items() if pod.node != SOME_NODE}
 
 
