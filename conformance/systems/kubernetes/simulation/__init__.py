@@ -1,20 +1,24 @@
-"""Simulated control planes: users and faults, then a calm in which everything has to become as it is specified.
+"""`kubeproof simulate cluster`: deterministic simulation testing of a whole reference cluster, from one seed.
+
+Simulated users change workloads while faults are injected, and safety is checked on every write. Then the faults end, and the
+cluster must converge. simulate.py is the entry point, plan.py has its parameters, safety.py and convergence.py have the checks,
+and recording.py writes the trace. live.py opens the same cluster to real clients, for `kubeproof serve --masters`.
 
 Within 180 seconds after the last fault, the rules about converged clusters must hold, and all nodes and pods must be ready,
-unless their machine has failed permanently. Each component must have one leader, all members of etcd the same content, and
-API servers must serve that. ResourceQuotas are exempt if the outcome of a creation was unknown.
+unless their machine has failed permanently. Each component must have one leader, all members of etcd the same content, and API
+servers must serve that. ResourceQuotas are exempt if the outcome of a creation was unknown.
 
 So that everything happens within minutes, some times are shorter than in Kubernetes. For example, the longest backoff of a
 controller is 60 seconds instead of 1,000. These things are simplified:
 
 - Connections break as a whole. Both sides notice a dead one after 15 seconds, client-go after 45.
-- etcd has a heartbeat of 200 ms and an election timeout of 2 seconds, which saves time. It keeps 5 log entries and the versions
-  of 20 seconds, so that members get snapshots and watches are too old; with `kubeproof serve` as much as in Kubernetes.
-- Unreachable nodes are declared so after 25 seconds, and have Leases of 20; with `kubeproof serve` after 50 and 40, as in
-  Kubernetes. Users let their pods stay on them for 12 seconds.
-- Clock steps change the times that others see, not timers, as with Go's monotonic clock. Times in the Run are right.
-- Restores begin with the latest state, so no acknowledged write is lost.
-- Components send one request after the other.
+- etcd has a heartbeat of 200 ms and an election timeout of 2 seconds, which saves time. It keeps 5 log entries and 20 seconds
+  of history, so that members need snapshots and watches expire. With `kubeproof serve` it keeps as much as in Kubernetes.
+- Nodes are declared unreachable after 25 seconds, and have Leases of 20; with `kubeproof serve` after 50 and 40, as in
+  Kubernetes. The users' pods tolerate such a node for 12 seconds.
+- Clock steps change timestamps, but not timers, as with Go's monotonic clock. The times in the trace are the true ones.
+- Restores start from the latest state, so no acknowledged write is lost.
+- Each component sends its requests sequentially.
 """
 
 from kubeproof.conformance.systems.kubernetes.simulation.simulate import remake, simulate

@@ -1,4 +1,8 @@
-"""The requests to API servers as audit events of Kubernetes (docs/checking-kubernetes.md)."""
+"""Converts the API requests of a simulated cluster to Kubernetes audit events (audit.k8s.io/v1).
+
+recording.py writes these events to the simulation's trace. The checker of real audit logs (docs/checking-kubernetes.md) can
+therefore check a simulation, too.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +17,8 @@ from kubeproof.impl.control_plane.messages import Call
 VERBS = {"POST": "create", "PUT": "update", "PATCH": "patch"}
 
 
-def audit_event(number: int, call: Call, response: Response, begun: float, ended: float) -> dict[str, Any]:
-    """The audit event of a request that was answered. Times are those of the server's clock."""
+def audit_event(number: int, call: Call, response: Response, started: float, ended: float) -> dict[str, Any]:
+    """Return the audit event of a completed request. Times are those of the server's clock."""
     request = call.request
     reference = object_reference(request.path)
     sent = _sent(request.body)
@@ -33,13 +37,13 @@ def audit_event(number: int, call: Call, response: Response, begun: float, ended
         "responseStatus": {"code": response.code},
         **({} if sent is None else {"requestObject": sent}),
         **({"responseObject": response.body} if isinstance(response.body, dict) else {}),
-        "requestReceivedTimestamp": micro_timestamp(begun),
+        "requestReceivedTimestamp": micro_timestamp(started),
         "stageTimestamp": micro_timestamp(ended),
     }
 
 
 def _sent(body: bytes) -> dict[str, Any] | None:
-    """The object in the body of a request. Clients outside the simulation may also send protobuf, or anything else."""
+    """Return the JSON object in a request's body, if any. External clients may also send protobuf, or anything else."""
     try:
         value = msgspec.json.decode(body)
     except msgspec.DecodeError:
@@ -48,20 +52,25 @@ def _sent(body: bytes) -> dict[str, Any] | None:
 
 
 def verb_of(request: Request, *, has_name: bool) -> str:
-    """The verb as audit logs name it."""
+    """Return the verb of a request, as audit logs name it."""
     if request.method == "GET":
-        return "watch" if request.query.get("watch") else "get" if has_name else "list"
+        if request.query.get("watch"):
+            return "watch"
+        return "get" if has_name else "list"
     return VERBS.get(request.method) or ("delete" if has_name else "deletecollection")
 
 
 def object_reference(path: str) -> dict[str, str]:
-    """The object that a path names: /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE. {} if it names none."""
+    """Parse /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE. Return {} for a path without a resource."""
     parts = path.strip("/").split("/")
-    if parts[0] not in ("api", "apis") or len(parts) < 3 + (parts[0] == "apis"):
+    parts_min = 4 if parts[0] == "apis" else 3  # The core group, under /api, has no name.
+    if parts[0] not in ("api", "apis") or len(parts) < parts_min:
         return {}
     group = parts[1] if parts[0] == "apis" else ""
     version, *rest = parts[2:] if group else parts[1:]
     found = {"apiGroup": group, "apiVersion": version} if group else {"apiVersion": version}
+    # `finalize` and `status` are subresources of the Namespace itself, not resources within it.
     if rest[0] == "namespaces" and len(rest) > 2 and rest[2] not in ("finalize", "status"):
-        found["namespace"], rest = rest[1], rest[2:]
+        found["namespace"] = rest[1]
+        rest = rest[2:]
     return found | dict(zip(("resource", "name", "subresource"), rest, strict=False))

@@ -1,4 +1,9 @@
-"""The properties that are checked while a cluster runs, and how one is reported as violated."""
+"""The safety properties whose violation stops a cluster simulation, and the exception that reports one.
+
+A property counts as holding only if the run has exercised it: without a binding, nothing is known about `room_on_nodes`.
+`NEEDS` names what each property requires, so that the result can say why it was not checked. The checks themselves are in
+safety.py, renewals.py and the shared rules.
+"""
 
 from __future__ import annotations
 

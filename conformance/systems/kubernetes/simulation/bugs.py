@@ -1,4 +1,11 @@
-"""The documented bugs that simulated clusters show. docs/reference/bugs.md lists them."""
+"""For each documented bug, a seed and faults with which `kubeproof simulate cluster` finds it.
+
+The reference has switches that inject documented bugs (docs/reference/bugs.md). This table is the evidence that the simulation
+detects them: with the bug injected, each row's run violates the named property.
+
+Some of the bugs are still in released Kubernetes. `NOT_GUARANTEED` derives from them the properties that a result must not
+report as holding.
+"""
 
 from __future__ import annotations
 
@@ -8,9 +15,9 @@ from kubeproof.impl.control_plane.bugs import RELEASED_NAMES
 
 
 class Found(NamedTuple):
-    """With the bug, the seed violates the property; without it, everything holds.
+    """A run that violates the property if the bug is injected, and in which everything holds otherwise.
 
-    Seeds change with all that changes Runs: tests/conformance/systems/kubernetes/simulation/seeds.py looks for new ones.
+    Any change to the traces can invalidate a seed: tests/conformance/systems/kubernetes/simulation/seeds.py finds new ones.
     """
 
     bug: str
@@ -22,7 +29,7 @@ class Found(NamedTuple):
 
 
 NODES = 8
-"""The clusters in which they are found have so many nodes."""
+"""The number of nodes in each of these runs."""
 FOUND = (
     Found("any_progress_counts_as_newest", "partition,pause,slow_disk", 1, "list_consistent"),
     Found("any_state_after_a_break", "quick_restart,late_server", 7, "replicas_not_exceeded", workload="agents,tuned"),

@@ -1,4 +1,9 @@
-"""What a cluster at rest must be like: everything as its users have specified it."""
+"""The liveness check of a cluster simulation: whether the cluster has converged after the faults have ended.
+
+simulate.py polls `problems` until it yields nothing, or until the time is up, which violates the property `convergence`. In a
+converged cluster each component has one leader, nodes and pods are ready, workloads match their specs, and the etcd members and
+the API servers' watch caches agree.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +37,7 @@ AWAITED = (
 
 
 def problems(safety: Safety, cluster: Cluster, rules: Container[str] = AWAITED) -> Iterator[str]:
-    """Yield what is not as it should be, if anything."""
+    """Yield a sentence for each way in which the cluster has not converged."""
     safety.catch_up()
     objects = safety.history.objects
     yield from _masters(cluster)
@@ -48,14 +53,14 @@ def problems(safety: Safety, cluster: Cluster, rules: Container[str] = AWAITED) 
 
 
 def _masters(cluster: Cluster) -> Iterator[str]:
-    for lease in {each.lease for each in cluster.components}:
-        leaders = [each.name for each in cluster.components if each.lease == lease and each.leads]
+    for lease in {component.lease for component in cluster.components}:
+        leaders = [component.name for component in cluster.components if component.lease == lease and component.leads]
         if len(leaders) != 1:
             yield f"{lease} has {len(leaders)} leaders"
 
 
 def _machines(objects: Objects, cluster: Cluster) -> Iterator[str]:
-    """Each machine has a ready node, and runs no deleted pod. Nothing leads to machines that have failed permanently."""
+    """Check that each machine has a ready node and runs no deleted pod, and that no traffic goes to a lost machine."""
     for kubelet, machine in zip(cluster.kubelets, cluster.nodes, strict=True):
         node = objects.get("nodes", machine.name)
         if kubelet.machine.is_lost:
@@ -76,7 +81,10 @@ def _machines(objects: Objects, cluster: Cluster) -> Iterator[str]:
 
 
 def _workloads(objects: Objects) -> Iterator[str]:
-    """Rules allow pods that cannot start, but the users of a simulation request none. A DaemonSet's may be on a lost machine."""
+    """Check that pods are ready, deleted namespaces are empty, and the statuses of workloads are current.
+
+    The rules allow pods that cannot start, but simulated users create none. Only a DaemonSet's pod may be on a lost machine.
+    """
     for pod in objects.all("pods"):
         if not is_healthy(pod) and not has_ended(pod) and all(owner["kind"] != "DaemonSet" for owner in owners(pod)):
             yield f"the pod {name(pod)} is not ready"
@@ -91,22 +99,24 @@ def _workloads(objects: Objects) -> Iterator[str]:
 
 
 def _members(cluster: Cluster) -> Iterator[str]:
-    """All members of etcd have the same content, as far as all have come, and each API server shows that of some version."""
-    stores = {each.name: each.member.server.kv.store for each in cluster.etcd if each.member}
+    """Check that etcd's members agree at their common revision, and that each watch cache equals etcd at its own."""
+    stores = {process.name: process.member.server.kv.store for process in cluster.etcd if process.member}
     revision = min(store.revision for store in stores.values())
     contents = {member: store.range(ALL, b"", revision).kvs for member, store in stores.items()}
     first = next(iter(contents))
     for member, content in contents.items():
         if content != contents[first]:
             yield f"{member} has another content than {first} at revision {revision}"
-    newest = max(stores.values(), key=lambda store: store.revision)
-    for server in [each for each in cluster.servers if not each.machine.is_lost]:
+    latest = max(stores.values(), key=lambda store: store.revision)
+    for server in cluster.servers:
+        if server.machine.is_lost:
+            continue
         if server.api is None:
             yield f"{server.name} does not serve"
             continue
         version = server.api.caches.version
-        shown = sorted(server.api.caches.stored(), key=attrgetter("key"))
-        if version < newest.compact_revision:
+        cached = sorted(server.api.caches.stored(), key=attrgetter("key"))
+        if version < latest.compact_revision:
             yield f"{server.name} serves revision {version}, which is stale"
-        elif shown != newest.range(OBJECTS, end_of_prefix(f"{PREFIX}/"), version).kvs:
+        elif cached != latest.range(OBJECTS, end_of_prefix(f"{PREFIX}/"), version).kvs:
             yield f"{server.name} does not serve what etcd has at revision {version}"

@@ -1,4 +1,9 @@
-"""A simulated cluster with clients outside its world. What they do is recorded with its time, so the Run can be made again."""
+"""A simulated HA cluster that accepts requests from real clients, for `kubeproof serve --masters`.
+
+The simulation is deterministic, and the clients are its only outside input. So each of their actions is written to the trace
+with its simulated time, and `kubeproof replay` can reproduce the whole session from the seed and these actions.
+serve/masters.py advances the simulated clock in real time.
+"""
 
 from __future__ import annotations
 
@@ -25,12 +30,14 @@ ELECTED_MS = 15_000
 """The time in which a new cluster elects its leaders. Then faults begin."""
 FAULT_EVERY_S = 30.0
 """The mean time between two faults."""
-CALL, CLOSE, STOP = "call", "close", "stop"
+CALL = "call"
+CLOSE = "close"
+STOP = "stop"
 """The actions of clients, and the end of the Run."""
 
 
 class Live(Struct, frozen=True):
-    """What a Run with clients depends on besides its plan. These are options of its header, too."""
+    """The inputs of a session besides its plan. The header of the trace has them, too."""
 
     begin_s: float
     """The time of all clocks at the beginning."""
@@ -44,11 +51,11 @@ class Live(Struct, frozen=True):
 
 
 def unseen(_name: str, _where: str, _seconds: int) -> None:
-    """Nobody looks at faults while they happen."""
+    """Do nothing: by default, faults are not reported while they happen."""
 
 
 class Call(Struct, omit_defaults=True, kw_only=True):
-    """A request to a master. `body` is as in the Run of a single API server (docs/run-format.md)."""
+    """A request to a control-plane node. `body` is encoded as in the trace of a single API server (docs/run-format.md)."""
 
     master: int
     method: str
@@ -58,14 +65,14 @@ class Call(Struct, omit_defaults=True, kw_only=True):
 
 
 class Close(Struct):
-    """The end of a watch, by the number of its request at the master."""
+    """The end of a watch, identified by the number of its request at the control-plane node."""
 
     master: int
     number: int
 
 
 class LiveCluster:
-    """Whoever runs it lets time pass in its world."""
+    """The cluster with its trace. The caller advances the time of `world`."""
 
     def __init__(self, plan: Plan, live: Live, file: LineSink | None, report: Report = unseen, hashed: Hashed = keep) -> None:
         """`report` is called for each fault."""
@@ -82,7 +89,7 @@ class LiveCluster:
         self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened).start)
 
     def ask(self, master: int, request: Request, then: Callable[[Response], object]) -> int:
-        """Send a request to a master, counted from 0. Returns its number there."""
+        """Send a request to the control-plane node with this index, and return the request's number there."""
         body = shown_body(request.body) if request.body else UNSET
         self._note(CALL, Call(master=master, method=request.method, path=request.url, headers=dict(request.headers), body=body))
         return self._cluster.ports[master].ask(request, then)

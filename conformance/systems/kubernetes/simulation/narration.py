@@ -1,4 +1,8 @@
-"""The events in the Run of a simulated cluster as sentences."""
+"""Turns the events in the trace of a simulated cluster into English sentences, for reports.
+
+The trace consists of audit events, watch events and faults, whose JSON is too long to follow. A report prints one line for each
+instead, such as "... observes the deletion of ..." or "the fault partition hits the cluster for 12 s".
+"""
 
 from __future__ import annotations
 
@@ -48,9 +52,9 @@ def _of_request(sender: str, audit: Mapping[str, Any]) -> str:
         )
     what = sentences.named(target["resource"], target.get("name", ""), "").strip() if target else audit["requestURI"]
     where = f" in {target['namespace']}" if target and "namespace" in target else ""
-    return f"{sender} {'lists' if audit['verb'] == 'list' else 'reads'} {what}{where}" + (
-        f", and gets {code}" if code >= 400 else ""
-    )
+    verb = "lists" if audit["verb"] == "list" else "reads"
+    failure = f", and gets {code}" if code >= 400 else ""
+    return f"{sender} {verb} {what}{where}{failure}"
 
 
 def _of_watch(line: Mapping[str, Any]) -> str:

@@ -1,4 +1,8 @@
-"""The parameters of a simulated cluster, as users give them and as the header of a Run has them."""
+"""The parameters of `kubeproof simulate cluster`: size, seed, faults, etcd topology, injected bugs and workloads.
+
+A `Plan` determines the whole run. It is stored in the header of the trace, so that `kubeproof replay` can repeat the run. This
+module validates a plan from either source, the command line or a header, and puts its lists in a canonical order.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,7 @@ class Plan(NamedTuple):
     workload: tuple[str, ...] = ()
 
     def options(self) -> dict[str, Any]:
-        """The options of the header."""
+        """Return the plan as the options of a trace's header."""
         return {"simulation": "cluster", **self._asdict()}
 
 
@@ -53,7 +57,9 @@ def plan_of(
         require_between(name, value, least, most)
     if topology not in TOPOLOGIES:
         raise InvalidInput("--topology", None, f"expected {' or '.join(TOPOLOGIES)}, got {topology!r}")
-    names = {*FAULTS} - {*LEFT_OUT} | {*faults} - {ALL} if ALL in faults else faults
+    names = faults
+    if ALL in faults:  # The faults of LEFT_OUT must still be named explicitly.
+        names = ({*FAULTS} - {*LEFT_OUT}) | ({*faults} - {ALL})
     for where, given, known in ((option, names, FAULTS), ("--bug", bugs, NAMES), ("--workload", workload, WORKLOADS)):
         if unknown := sorted({*given} - {*known}):
             raise InvalidInput(where, None, f"unknown: {', '.join(unknown)} (known: {', '.join(known)})")
@@ -62,5 +68,5 @@ def plan_of(
 
 
 def plan_from(options: Mapping[str, Any]) -> Plan:
-    """The plan in the header of a Run. Raises InvalidInput."""
+    """Return the plan in the header of a trace. Raises InvalidInput."""
     return plan_of(**read_plan(Plan, options)._asdict())

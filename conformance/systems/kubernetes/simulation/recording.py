@@ -1,4 +1,9 @@
-"""Writes what happens in a simulated cluster as a Run of the system `kubernetes` (docs/checking-kubernetes.md)."""
+"""Writes the trace of a simulated cluster: audit events of its API requests, its components' watch events, and faults.
+
+The trace is a Run of the system `kubernetes`, with the same kinds of record as the logs of a real cluster
+(docs/checking-kubernetes.md). A simulation also keeps it in memory, and passes it to the checker of those logs at the end.
+`Recording` observes the API servers, so it has the hooks for the checks that run during the simulation, too.
+"""
 
 from __future__ import annotations
 
@@ -21,10 +26,10 @@ from kubeproof.impl.store.requests import TxnRequest
 
 
 class Recording:
-    """Sees what API servers answer, and what they send to the store (control_plane/api_server.py, Observer)."""
+    """Observes the API servers' responses and their writes to the store (`Observer` in control_plane/api_server.py)."""
 
     def __init__(self, world: World, options: Mapping[str, Any], file: LineSink | None, *, is_judged: bool = True) -> None:
-        """Without `is_judged` the Run is only written to the file: that of a server may be long."""
+        """Without `is_judged`, the trace is not kept in memory, since that of `kubeproof serve` can be long."""
         self.requests = 0
         self.has_ended = False
         """Whether the Run is complete. The cluster may go on, until its periodic controllers have converged, too."""
@@ -39,7 +44,7 @@ class Recording:
         self._writer = RunWriter(self, header)
 
     def write(self, line: bytearray) -> None:
-        """Keep a line of the Run, to judge it at the end."""
+        """Write a line of the trace, and keep it for the check at the end."""
         if self._is_judged:
             self._lines += line
         if self._file:
@@ -50,11 +55,11 @@ class Recording:
         return bytes(self._lines).splitlines()
 
     def judged(self, limits: Limits) -> Judged:
-        """Judge the whole Run, as `kubeproof check` does, except for the rules that were checked while it ran."""
+        """Check the whole trace as `kubeproof check` does, except for the rules that were checked during the run."""
         return judge_recordings([format_.Recording("run", iter([bytes(self._lines)]))], limits, rules=())
 
     def answered(self, server: str, call: Call, response: Response, begun: float, ended: float) -> None:
-        """Write the audit event of a request. Its times are right, since faults set clocks wrong by more than checkers allow."""
+        """Write the audit event of a request. It has the true times, since faults skew clocks by more than checkers allow."""
         if self.has_ended:
             return
         self.requests += 1
@@ -64,7 +69,7 @@ class Recording:
         self.judge_answer(call, response)
 
     def watch(self, component: Component) -> None:
-        """Write what the watches of a component show."""
+        """Record the watch events that a component receives from now on."""
         component.shown = Streams(component, lambda line: self._write("watch", component.name, line)).take
 
     def note(self, action: str, actor: str, args: dict[str, Any] | None = None) -> None:

@@ -1,4 +1,11 @@
-"""How leaders renew and release their Leases."""
+"""Checks two properties of leader election during a cluster simulation.
+
+- `rejected_leaders_look`: a leader whose renewal fails with 409 Conflict must read its Lease again, instead of retrying with
+  the same stale resourceVersion.
+- `stopped_leaders_release`: a leader that is shut down gracefully must try to release its Lease.
+
+Both concern rejected or missing requests, which leave no write in the store for the ordinary rules to check.
+"""
 
 from __future__ import annotations
 
@@ -15,11 +22,11 @@ from kubeproof.impl.control_plane.messages import Call
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/"
 CONFLICT = 409
 IN_VAIN = 3
-"""So many rejections in a row cannot come from requests that were under way."""
+"""This many consecutive conflicts cannot be explained by requests that were already in flight."""
 
 
 class Renewals:
-    """Looks at each answer of an API server."""
+    """Monitors the responses to requests for leader Leases, and adds the properties that it exercises to `checked`."""
 
     def __init__(self, history: History, checked: set[str]) -> None:
         self._history = history
@@ -28,7 +35,7 @@ class Renewals:
         """The renewals of each client that were rejected since it has read its Lease."""
 
     def take(self, call: Call, response: Response) -> None:
-        """Judge an answer. Raises Broken."""
+        """Check one response. Raises Broken."""
         request = call.request
         if not request.path.startswith(LEASES):
             return

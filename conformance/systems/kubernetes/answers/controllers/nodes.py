@@ -1,9 +1,12 @@
-"""Nodes and their kubelets as the recordings had them: the image of a pod says how its containers behave.
+"""A stub kubelet and a stub scheduler, equal to those with which the real controllers were recorded.
 
-This is no mode of impl/node, because the controllers were recorded with a scripted stub, not with a kubelet. A recorded step
-dictates the phase, readiness, restarts and conditions of a pod, in any combination. The stub admits every pod, ignores probes,
-init containers and restart policies, and reports a deleted pod as failed without a grace period. impl/node derives a pod's status
-from its containers by exactly these rules, so a mode would bypass all of it but the heartbeats.
+To replay a recording, the reference controllers need the same surroundings. The stub kubelet sends heartbeats and reports pod
+statuses. A pod's image selects its behaviour: `pending`, `unready`, `done`, `fails`, `fails-1` (only completion index 1 fails)
+or `stays` (it lingers when deleted). The stub scheduler binds each pod to the first suitable node.
+
+The reference kubelet (impl/node) cannot serve here. A recorded step dictates the phase, readiness, restarts and conditions of a
+pod in any combination. The stub also admits every pod, ignores probes, init containers and restart policies, and reports a
+deleted pod as failed without a grace period. That would bypass everything in impl/node except the heartbeats.
 """
 
 from __future__ import annotations
@@ -37,7 +40,7 @@ HEALTHY = (
 
 
 class Containers(NamedTuple):
-    """How the containers of a pod are, whatever the API server shows."""
+    """The actual state of a pod's containers, whatever status the API server has."""
 
     phase: str = "Running"
     is_ready: bool = True
@@ -47,19 +50,19 @@ class Containers(NamedTuple):
 
 
 class Turns:
-    """The times at which pods start, on all nodes together."""
+    """Spaces out the starts of pods across all nodes."""
 
     def __init__(self) -> None:
         self._next = 0.0
 
     def wait_s(self, now: float) -> float:
-        """How long the next pod has to wait."""
+        """Reserve the next start, and return the seconds until then."""
         self._next = max(self._next, now) + START_S
         return self._next - now
 
 
 class Machine:
-    """A node. Its containers go on when the kubelet stops."""
+    """A node. Its containers keep running when the kubelet stops."""
 
     def __init__(self, name: str, number: int, turns: Turns) -> None:
         self.name = name
@@ -68,15 +71,15 @@ class Machine:
         self.containers: dict[str, Containers] = {}
         """By the uid of their pod."""
         self.removed: set[str] = set()
-        """The pods that stay when they are deleted, but may go now."""
+        """The UIDs of pods with the image `stays` whose deletion may now finish."""
         self._addresses = count(2)
 
     def next_address(self) -> str:
-        """An address for a pod."""
+        """Return a new pod IP."""
         return f"10.244.{self.number}.{next(self._addresses)}"
 
     def kubelet(self, *, is_ready: bool) -> Start:
-        """The kubelet, which reports that the node is ready, or not."""
+        """Return the function that starts this node's kubelet, which reports the given readiness."""
         pods = Watched(PODS, selector=f"fieldSelector=spec.nodeName={self.name}")
         node = Watched(NODES, selector=f"fieldSelector=metadata.name={self.name}")
         controllers = (
@@ -87,7 +90,7 @@ class Machine:
 
 
 def reported(pod: Object, containers: Containers, address: str, now: float) -> Object:
-    """The pod with the status that its kubelet reports."""
+    """Return the pod with the status that its kubelet reports."""
     has_ended = containers.phase in ENDED
     is_ready = containers.is_ready and containers.phase == "Running"
     since = containers.ready_since or timestamp(now)
@@ -97,21 +100,22 @@ def reported(pod: Object, containers: Containers, address: str, now: float) -> O
     elif containers.phase != "Running":
         state = {"waiting": {"reason": "ContainerCreating"}}
     statuses = [
-        {"name": each["name"], "image": each["image"], "imageID": "", "ready": is_ready}
+        {"name": container["name"], "image": container["image"], "imageID": "", "ready": is_ready}
         | {"restartCount": containers.restarts, "state": state}
-        for each in pod["spec"]["containers"]
+        for container in pod["spec"]["containers"]
     ]
-    known = pod["status"].get("podIP") or address
+    pod_ip = pod["status"].get("podIP") or address
     status = {"phase": containers.phase, "containerStatuses": statuses, "startTime": pod["status"].get("startTime", since)}
     if containers.ready_since:  # else it would be kept, as the pod was ready before
-        status["conditions"] = [each for each in pod["status"].get("conditions") or () if each["type"] != "Ready"]
+        status["conditions"] = [condition for condition in pod["status"].get("conditions") or () if condition["type"] != "Ready"]
     if containers.phase != "Pending":
-        status |= {"podIP": known, "podIPs": [{"ip": known}]}
-    shown = pod | {"status": pod["status"] | status}
-    return with_conditions(shown, [Condition("Ready", str(is_ready))], since)
+        status |= {"podIP": pod_ip, "podIPs": [{"ip": pod_ip}]}
+    updated = pod | {"status": pod["status"] | status}
+    return with_conditions(updated, [Condition("Ready", str(is_ready))], since)
 
 
 def _run_pod(machine: Machine, view: View, start: float | None, key: Key, now: float) -> Step:
+    """Reconcile one pod. `start` is what the previous call has remembered: the time at which the pod may start."""
     pod = view.get(PODS, key)
     if pod is None:
         return None
@@ -134,16 +138,16 @@ def _run_pod(machine: Machine, view: View, start: float | None, key: Key, now: f
         if now < start:
             return Next(start, start - now)
         containers = machine.containers[uid] = Containers(is_ready=image != "unready")
-    ends = _end(image, pod)
-    if ends and containers.phase == "Running" and pod["status"]["phase"] == "Running":
-        containers = machine.containers[uid] = ends
+    final_state = _end(image, pod)
+    if final_state and containers.phase == "Running" and pod["status"]["phase"] == "Running":
+        containers = machine.containers[uid] = final_state
     if (pod["status"]["phase"], has(pod, "Ready")) != containers[:2]:
         yield from _report(pod, containers, machine, now)
     return None
 
 
 def _end(image: str, pod: Object) -> Containers | None:
-    """How the containers of an image end by themselves."""
+    """Return the state in which the containers of an image exit by themselves, or None if they keep running."""
     index = (pod["metadata"].get("annotations") or {}).get("batch.kubernetes.io/job-completion-index")
     if image == "fails" or (image == "fails-1" and index == "1"):
         return Containers("Failed", is_ready=False, exit_code=1)
@@ -156,7 +160,7 @@ def _report(pod: Object, containers: Containers, machine: Machine, now: float) -
 
 
 def _heartbeat(name: str, is_ready: bool, view: View, memory: Any, _key: Key, now: float) -> Step:
-    """Renew the Lease, and correct the conditions of the node if they are those of another state."""
+    """Renew the node's Lease, and correct its conditions if they are outdated."""
     node = view.get(NODES, Key("", name))
     if node is None:
         return Next(memory, HEARTBEAT_S)
@@ -168,23 +172,23 @@ def _heartbeat(name: str, is_ready: bool, view: View, memory: Any, _key: Key, no
         yield from sent(create(LEASES.path(LEASE_NAMESPACE), lease))
     else:
         yield from sent(replace(path, found.body | {"spec": spec}))
-    shown = {each["type"]: each["status"] for each in node["status"].get("conditions") or ()}
-    if shown.get("Ready") != str(is_ready) or "Unknown" in shown.values():
+    statuses = {condition["type"]: condition["status"] for condition in node["status"].get("conditions") or ()}
+    if statuses.get("Ready") != str(is_ready) or "Unknown" in statuses.values():
         conditions = (ready(is_ready=is_ready), *HEALTHY)
         yield from sent(replace(f"{NODES.path('', name)}/status", with_conditions(node, conditions, timestamp(now))))
     return Next(memory, HEARTBEAT_S)
 
 
 def ready(*, is_ready: bool) -> Condition:
-    """The condition by which a kubelet says whether it works."""
+    """Return a node's Ready condition, as its kubelet reports it."""
     return Condition("Ready", str(is_ready), "KubeletReady" if is_ready else "KubeletNotReady")
 
 
-# ---- in the place of the scheduler
+# ---- the stub scheduler
 
 
 def _unbound(view: View, _change: Change) -> list[Key]:
-    return [Key(each["metadata"]["namespace"], each["metadata"]["name"]) for each in view.select(PODS, by_node, "")]
+    return [Key(pod["metadata"]["namespace"], pod["metadata"]["name"]) for pod in view.select(PODS, by_node, "")]
 
 
 def _bind(view: View, _memory: Any, key: Key, _now: float) -> Step:

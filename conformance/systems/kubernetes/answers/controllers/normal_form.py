@@ -1,4 +1,11 @@
-"""The part of an object that recordings have: no texts for people, no times, nothing that is chosen at random."""
+"""Reduces a Kubernetes object to the fields that recordings of controllers contain.
+
+The reference cluster and a recorded one are compared in this form, so it omits what may differ legitimately. Messages are
+dropped, timestamps and allocated addresses become `set`, a condition becomes "STATUS REASON", and a pod template keeps only its
+labels, annotations and images. `_FORMS`, at the end, has the function for each kind. Random names are left to names.py.
+
+Stored recordings are in this form, so it cannot change without them.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +17,7 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.recording impo
 
 TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z")
 UNCOUNTED = ("Pod", "EndpointSlice")
-"""Kinds whose generation is left out."""
+"""Kinds whose generation is omitted."""
 ANNOTATIONS = ("endpoints.kubernetes.io/last-change-trigger-time", "kubernetes.io/description", "node.alpha.kubernetes.io/ttl")
 POD_CONDITIONS = ("Initialized", "ContainersReady", "PodScheduled", "PodReadyToStartContainers")
 DEFAULT_TOLERATION_S = 300
@@ -18,19 +25,19 @@ SERVICE = ("clusterIPs", "ipFamilies", "ipFamilyPolicy", "sessionAffinity", "int
 
 
 def normal_form(kind: str, value: Object) -> Object:
-    """An object without what is left out. Texts are still those of this cluster."""
-    rest = {name: each for name, each in value.items() if name not in ("apiVersion", "kind", "metadata")}
+    """Return the compared fields of an object. Names and UIDs are still those of this cluster."""
+    rest = {name: child for name, child in value.items() if name not in ("apiVersion", "kind", "metadata")}
     form = {"metadata": _metadata(kind, value["metadata"])} | _FORMS.get(kind, _plain)(rest)
     cleaned: Object = clean(form) or {}
     return cleaned
 
 
 def clean(value: Any) -> Any:
-    """A value without empty lists and maps, and with `set` for times."""
+    """Return a value without empty lists and maps, and with `set` in place of each timestamp."""
     if isinstance(value, dict):
-        return {name: each for name, old in value.items() if (each := clean(old)) not in (None, {}, [])} or None
+        return {name: child for name, old in value.items() if (child := clean(old)) not in (None, {}, [])} or None
     if isinstance(value, list):
-        return [clean(each) for each in value]
+        return [clean(child) for child in value]
     return "set" if isinstance(value, str) and TIME.fullmatch(value) else value
 
 
@@ -38,10 +45,10 @@ def _metadata(kind: str, value: Object) -> Object:
     labels = value.get("labels") or {}
     annotations = value.get("annotations") or {}
     owners = [
-        {name: each for name, each in owner.items() if name != "apiVersion"} for owner in value.get("ownerReferences") or ()
+        {name: content for name, content in owner.items() if name != "apiVersion"} for owner in value.get("ownerReferences") or ()
     ]
     return {
-        "labels": _without(labels, [each for each in labels if kind == "Pod" and each.startswith("topology.kubernetes.io/")]),
+        "labels": _without(labels, [label for label in labels if kind == "Pod" and label.startswith("topology.kubernetes.io/")]),
         "annotations": _without(annotations, ANNOTATIONS),
         "finalizers": value.get("finalizers"),
         "ownerReferences": owners,
@@ -52,13 +59,16 @@ def _metadata(kind: str, value: Object) -> Object:
 
 
 def _without(value: Object, names: Iterable[str]) -> Object:
-    return {name: each for name, each in value.items() if name not in names}
+    return {name: child for name, child in value.items() if name not in names}
 
 
 def _with_conditions(value: Object) -> Object:
-    """The status with a text for each type of condition."""
+    """Return the object with its conditions as a map from type to "STATUS REASON"."""
     status = value.get("status") or {}
-    conditions = {each["type"]: f"{each['status']} {each.get('reason') or ''}".strip() for each in status.get("conditions") or ()}
+    conditions = {
+        condition["type"]: f"{condition['status']} {condition.get('reason') or ''}".strip()
+        for condition in status.get("conditions") or ()
+    }
     return value | {"status": status | {"conditions": conditions}}
 
 
@@ -69,36 +79,38 @@ def _plain(value: Object) -> Object:
 def _workload(value: Object) -> Object:
     template = value["spec"]["template"]
     metadata = template.get("metadata") or {}
-    shown = {"labels": metadata.get("labels"), "annotations": metadata.get("annotations"), "images": _images(template["spec"])}
-    spec = value["spec"] | {"template": shown}
+    summary = {"labels": metadata.get("labels"), "annotations": metadata.get("annotations"), "images": _images(template["spec"])}
+    spec = value["spec"] | {"template": summary}
     if spec.get("volumeClaimTemplates"):
-        spec["volumeClaimTemplates"] = [each["metadata"]["name"] for each in spec["volumeClaimTemplates"]]
+        spec["volumeClaimTemplates"] = [claim["metadata"]["name"] for claim in spec["volumeClaimTemplates"]]
     return _with_conditions(value | {"spec": spec})
 
 
 def _images(spec: Object) -> list[str]:
-    return [each["image"] for each in spec["containers"]]
+    return [container["image"] for container in spec["containers"]]
 
 
 def _pod(value: Object) -> Object:
     spec = value["spec"]
-    shown = _with_conditions(value)["status"]
+    status = _with_conditions(value)["status"]
     volumes = [
-        each["persistentVolumeClaim"]["claimName"] for each in spec.get("volumes") or () if "persistentVolumeClaim" in each
+        volume["persistentVolumeClaim"]["claimName"] for volume in spec.get("volumes") or () if "persistentVolumeClaim" in volume
     ]
-    tolerations = [each for each in spec.get("tolerations") or () if each.get("tolerationSeconds") != DEFAULT_TOLERATION_S]
+    tolerations = [
+        toleration for toleration in spec.get("tolerations") or () if toleration.get("tolerationSeconds") != DEFAULT_TOLERATION_S
+    ]
     return {
         "spec": {name: spec.get(name) for name in ("nodeName", "hostname", "subdomain", "affinity", "activeDeadlineSeconds")}
         | {
             "images": _images(spec),
             "claims": volumes,
             "tolerations": tolerations,
-            "env": [each["name"] for container in spec["containers"] for each in container.get("env") or ()],
+            "env": [variable["name"] for container in spec["containers"] for variable in container.get("env") or ()],
         },
         "status": {
-            "phase": shown.get("phase"),
-            "reason": shown.get("reason"),
-            "conditions": _without(shown["conditions"], POD_CONDITIONS),
+            "phase": status.get("phase"),
+            "reason": status.get("reason"),
+            "conditions": _without(status["conditions"], POD_CONDITIONS),
         },
     }
 
@@ -107,28 +119,28 @@ def _service(value: Object) -> Object:
     spec = _without(value["spec"], SERVICE)
     if spec.get("clusterIP") not in (None, "", "None"):
         spec["clusterIP"] = "set"
-    spec["ports"] = [each | ({"nodePort": "set"} if each.get("nodePort") else {}) for each in spec.get("ports") or ()]
+    spec["ports"] = [port | ({"nodePort": "set"} if port.get("nodePort") else {}) for port in spec.get("ports") or ()]
     return _with_conditions(value | {"spec": spec})
 
 
 def _endpoint_slice(value: Object) -> Object:
-    endpoints = [_endpoint(each) for each in value.get("endpoints") or ()]
-    ports = [{name: each.get(name) for name in ("name", "port", "protocol", "appProtocol")} for each in value.get("ports") or ()]
+    endpoints = [_endpoint(endpoint) for endpoint in value.get("endpoints") or ()]
+    ports = [{name: port.get(name) for name in ("name", "port", "protocol", "appProtocol")} for port in value.get("ports") or ()]
     return {"addressType": value["addressType"], "endpoints": endpoints, "ports": ports, "size": len(endpoints)}
 
 
 def _endpoint(value: Object) -> Object:
     target = value.get("targetRef")
-    shown = {name: value.get(name) for name in ("addresses", "conditions", "nodeName", "zone", "hostname")}
-    return shown | {"target": f"{target['kind']}/{target['name']}" if target else None}
+    kept = {name: value.get(name) for name in ("addresses", "conditions", "nodeName", "zone", "hostname")}
+    return kept | {"target": f"{target['kind']}/{target['name']}" if target else None}
 
 
 def _node(value: Object) -> Object:
-    taints = [_without(each, ("timeAdded",)) for each in value["spec"].get("taints") or ()]
-    taints.sort(key=lambda each: (each["key"], each["effect"]))
+    taints = [_without(taint, ("timeAdded",)) for taint in value["spec"].get("taints") or ()]
+    taints.sort(key=lambda taint: (taint["key"], taint["effect"]))
     status = _with_conditions(value)["status"]
-    shown = {"conditions": status["conditions"], "addresses": status.get("addresses")}
-    return {"spec": value["spec"] | {"taints": taints}, "status": shown}
+    kept = {"conditions": status["conditions"], "addresses": status.get("addresses")}
+    return {"spec": value["spec"] | {"taints": taints}, "status": kept}
 
 
 def _volume(value: Object) -> Object:
@@ -159,7 +171,7 @@ _FORMS: dict[str, Callable[[Object], Object]] = {
     "ReplicaSet": _workload,
     "Secret": _keys,
     "Service": _service,
-    "ServiceAccount": lambda value: {"secrets": [each["name"] for each in value.get("secrets") or ()]},
+    "ServiceAccount": lambda value: {"secrets": [secret["name"] for secret in value.get("secrets") or ()]},
     "StatefulSet": _workload,
     "StorageClass": _storage_class,
 }

@@ -1,4 +1,9 @@
-"""Recorded work of controllers: steps, each with the writes that followed and the objects at rest."""
+"""The file format of recordings of real Kubernetes controllers, and its reader.
+
+A recording is a sequence of steps. A step starts with a line whose `do` lists actions, such as scaling a Deployment or stopping
+a kubelet. Each further line states one observation: a write by a controller, an object after the cluster has converged
+(`at_rest`), or the state of the cloud. `StepReader` groups the lines by step for checker.py.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +21,7 @@ KINDS_BY_NAME = {kind.name: kind for kind in reversed(KINDS)}
 
 
 class ControllersHeader(Header, kw_only=True):
-    """`kinds` are listed completely at each rest. With a `cloud`, its controllers run, too."""
+    """The first line. All objects of the `kinds` are recorded after each step. With `cloud`, the cloud controllers run, too."""
 
     scenario: str
     controller: str
@@ -27,7 +32,7 @@ class ControllersHeader(Header, kw_only=True):
 
 
 class Answer(Struct):
-    """The refusal of a request of a step."""
+    """The error response to a request of a step."""
 
     code: int
     reason: str | None = None
@@ -47,7 +52,7 @@ class Write(Struct):
 
 
 class Line(Struct):
-    """One of many facts about a step."""
+    """A line of the recording: the actions of a step, or one observation about it."""
 
     step: int
     do: list[Object] | UnsetType = UNSET
@@ -71,7 +76,7 @@ class Fact(NamedTuple):
 
 
 class Step(NamedTuple):
-    """What was done, for how many seconds the cluster went on, and all that was seen then."""
+    """The actions of a step, how many seconds the cluster then ran, and all observations."""
 
     number: int
     do: list[Object]
@@ -86,13 +91,13 @@ class StepReader:
         self._path = path
         self._lines = LineReader(path, blocks, Line, ControllersHeader)
         self.header = self._lines.header
-        if unknown := [each for each in self.header.kinds if each not in KINDS_BY_NAME]:
+        if unknown := [kind for kind in self.header.kinds if kind not in KINDS_BY_NAME]:
             raise InvalidInput(path, 1, f"kinds: expected those that the reference serves, got {unknown[0]}")
         if not self.header.namespaces:
             raise InvalidInput(path, 1, "namespaces: expected at least one")
 
     def blocks(self) -> Iterator[tuple[int, Sequence[Step]]]:
-        """The number of a step's first line, and the step. Raises InvalidInput if steps are missing."""
+        """Yield each step with the number of its first line. Raises InvalidInput if steps are missing."""
         first = 0
         step = None
         count = 0

@@ -1,4 +1,9 @@
-"""Does what the steps of a recording say: requests of a user, reports of kubelets, nodes that come and go, and time."""
+"""Performs the actions of a recording of controllers on the reference cluster, for checker.py.
+
+An action such as `{"do": "delete", "kind": "Pod", "name": "web-~1"}` calls the method named after its `do`, here
+`User._delete`, with the other fields as arguments. Some actions are API requests: create, patch, delete and evict. The others
+change the environment: the status of a pod, a node or its kubelet, the cloud, or the time.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ SECONDS_AGO = re.compile(r"\{seconds ago (\d+)\}")
 
 
 class User:
-    """Performs steps. Names in a step are those of the last rest."""
+    """Performs actions. They refer to objects by the canonical names (names.py) of the last converged state."""
 
     def __init__(self, cluster: Cluster, names: Names, namespace: str, cloud: Cloud | None) -> None:
         self._cluster = cluster
@@ -45,12 +50,12 @@ class User:
         self._turns = Turns()
 
     def perform(self, action: Object) -> Response | None:
-        """Do one thing. Returns the answer if it was a request."""
+        """Perform one action, and return the response if it was a request."""
         if action.get("do") not in ACTIONS:
             raise CannotBeJudged(f"do: expected create, patch, delete, evict, pod, node, wait or cloud, got {action.get('do')}")
         perform = getattr(self, f"_{action['do']}")
-        answer: Response | None = perform(**{name: each for name, each in action.items() if name != "do"})
-        return answer
+        response: Response | None = perform(**{name: argument for name, argument in action.items() if name != "do"})
+        return response
 
     # ---- requests
 
@@ -59,11 +64,11 @@ class User:
         kind = _kind(value.get("kind"))
         namespace = value["metadata"].get("namespace", self._namespace) if kind.namespaced else ""
         path = resource_of(kind).path(namespace)
-        answer = self._cluster.send(create(path, {"apiVersion": kind.api_version, **value}))
-        if "status" in value and answer.code < 300:
-            address = f"{path}/{answer.body['metadata']['name']}/status"
+        response = self._cluster.send(create(path, {"apiVersion": kind.api_version, **value}))
+        if "status" in value and response.code < 300:
+            address = f"{path}/{response.body['metadata']['name']}/status"
             self._send("PATCH", address, {"status": value["status"]}, MERGE)
-        return answer
+        return response
 
     def _patch(self, kind: str, name: str, patch: Any, subresource: str = "", type: str = "") -> Response:  # noqa: A002
         content_type = CONTENT_TYPES.get(type or ("json" if isinstance(patch, list) else ""), MERGE)
@@ -78,12 +83,13 @@ class User:
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": actual, "namespace": self._namespace}}
         return self._send("POST", f"{PODS.path(self._namespace, actual)}/eviction", eviction)
 
-    # ---- the world around
+    # ---- the environment
 
     def _wait(self, seconds: float) -> None:
         self._cluster.run_for(seconds)
 
     def _pod(self, name: str, *, removed: bool = False, **report: Any) -> None:
+        """Set the status of a pod as its kubelet would. With `removed`, let the deletion of a lingering pod finish instead."""
         path = self._path("Pod", name)
         pod = self._cluster.send(get(path)).body
         machine = self._machines.get(pod.get("spec", {}).get("nodeName", ""))
@@ -100,11 +106,12 @@ class User:
         if machine:
             machine.containers[pod["metadata"]["uid"]] = containers
             address = machine.next_address()
-        shown = reported(pod, containers, address, self._cluster.now)
-        shown = with_conditions(shown, _conditions(report.get("conditions", ())), timestamp(self._cluster.now))
-        self._send("PUT", f"{path}/status", shown)
+        updated = reported(pod, containers, address, self._cluster.now)
+        updated = with_conditions(updated, _conditions(report.get("conditions", ())), timestamp(self._cluster.now))
+        self._send("PUT", f"{path}/status", updated)
 
     def _node(self, name: str, kubelet: str = "", *, registers: bool = False, **given: Any) -> None:
+        """Register a node, or stop or restart its kubelet."""
         if registers:
             self._register(name, **given)
         elif kubelet == "stops":
@@ -126,8 +133,8 @@ class User:
         machine = self._machines[name] = Machine(name, len(self._machines) + 1, self._turns)
         metadata = {"name": name, "labels": {"kubernetes.io/hostname": name} | (labels or {})}
         node = {"metadata": metadata, "spec": {"taints": list(taints)} | (spec or {}), "status": {}}
-        shown = with_conditions(node, (ready(is_ready=True), *HEALTHY), timestamp(self._cluster.now))
-        self._cluster.send(create(NODES.path(""), shown))
+        ready_node = with_conditions(node, (ready(is_ready=True), *HEALTHY), timestamp(self._cluster.now))
+        self._cluster.send(create(NODES.path(""), ready_node))
         self._cluster.start(name, machine.kubelet(is_ready=True))
 
     def _cloud(self, set: Object) -> None:  # noqa: A002
@@ -138,7 +145,7 @@ class User:
     # ---- requests with names of the recording
 
     def _path(self, kind: str, name: str) -> str:
-        """The address of an object. The name may begin with a namespace: other/web."""
+        """Return the API path of an object. The name may include a namespace, as in other/web."""
         found = _kind(kind)
         namespace, _, name = name.rpartition("/")
         namespace = (namespace or self._namespace) if found.namespaced else ""
@@ -155,16 +162,16 @@ class User:
         return str(response.body["metadata"]["uid"])
 
     def _filled(self, value: Any) -> Any:
-        """A value with the uids and times of this cluster."""
+        """Replace `{uid KIND/NAME}` and `{seconds ago N}` in a value by the UIDs and times of this cluster."""
         text = UID.sub(lambda found: self._uid(found[1], found[2]), json.dumps(value))
         return json.loads(SECONDS_AGO.sub(lambda found: timestamp(BEGIN - int(found[1])), text))
 
 
 def _conditions(given: Any) -> list[Condition]:
-    """Conditions as the API has them, or as a map from the types of true ones to their reasons."""
+    """Parse conditions that are given as in the API, or as a map from the types of true conditions to their reasons."""
     if isinstance(given, dict):
         return [Condition(name, "True", reason) for name, reason in given.items()]
-    return [Condition(each["type"], each["status"], each.get("reason", "")) for each in given]
+    return [Condition(condition["type"], condition["status"], condition.get("reason", "")) for condition in given]
 
 
 def _kind(name: Any) -> Kind:
@@ -174,5 +181,5 @@ def _kind(name: Any) -> Kind:
 
 
 def resource_of(kind: Kind) -> Resource:
-    """The collection of a kind."""
+    """Return the API resource that serves a kind."""
     return Resource(f"/apis/{kind.api_version}" if kind.group else "/api/v1", kind.plural)

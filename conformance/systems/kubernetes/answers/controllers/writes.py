@@ -1,4 +1,9 @@
-"""What each controller has created and deleted in a step. Objects with interchangeable names count together."""
+"""Extracts the creations and deletions by controllers in one step, from the reference and from a recording.
+
+Equal final states are not enough: a controller that creates five pods and deletes two also ends with three. So checker.py
+compares these changes as well. Objects with generated names are interchangeable, so `web-~1` and `web-~2` both count as
+`web-~`. Order matters only for the StatefulSet controller.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ from kubeproof.impl.apiserver.registry.kinds import KINDS
 NUMBER = re.compile(r"~\d+$")
 RECORDED = {kind.plural for kind in KINDS} - {"endpoints", "namespaces"}
 IN_ORDER = ("statefulset-controller",)
-"""Controllers that promise an order. Others begin several changes at once, or in any order."""
+"""Controllers that guarantee an order. Others make changes concurrently, or in any order."""
 VERBS = {"POST": "create", "DELETE": "delete"}
 
 
@@ -34,8 +39,8 @@ class Change(NamedTuple):
 
 
 def made(writes: Iterable[Write], names: Names) -> list[Change]:
-    """The changes that controllers have made, in their order."""
-    found: list[Change] = []
+    """Return the changes that the reference controllers have made, in order."""
+    changes: list[Change] = []
     generated: dict[str, str] = {}
     for _, (*_, write) in groupby(writes, lambda write: (id(write.request), write.kind)):  # a deletion may be two writes
         request = write.request
@@ -48,13 +53,13 @@ def made(writes: Iterable[Write], names: Names) -> list[Change]:
             generated[actual] = actual if "name" in metadata else f"{metadata['generateName']}~"
         elif request.method != "DELETE" or not request.path.endswith(f"/{write.kind}/{actual}"):
             continue  # how often a collection is deleted depends on when its objects go
-        shown = NUMBER.sub("~", names.shown(kind, generated.get(actual, actual)))
-        found.append(Change(write.actor, VERBS[request.method], kind, shown))
-    return found
+        canonical = NUMBER.sub("~", names.shown(kind, generated.get(actual, actual)))
+        changes.append(Change(write.actor, VERBS[request.method], kind, canonical))
+    return changes
 
 
 def recorded(facts: Iterable[Fact]) -> dict[int, Counter[Change]]:
-    """The changes of a recording that were the same each time, by their order."""
+    """Count the recorded changes for each value of `order`. Rejected ones, and those whose number varied, are omitted."""
     found: dict[int, Counter[Change]] = {}
     for _, line in facts:
         if line.write and line.write.verb in VERBS.values() and not line.write.refused and isinstance(line.write.times, int):
@@ -64,18 +69,20 @@ def recorded(facts: Iterable[Fact]) -> dict[int, Counter[Change]]:
 
 
 def out_of_order(changes: Iterable[Change], orders: Mapping[int, Counter[Change]]) -> tuple[Change, Change] | None:
-    """The first change of a controller that works in order, and the one that was recorded in its place."""
+    """Return the first change that an ordered controller made out of turn, and the one that was recorded instead."""
     for by in IN_ORDER:
-        left = [Counter({change: times for change, times in each.items() if change.by == by}) for each in orders.values()]
-        for change in [each for each in changes if each.by == by]:
-            while left and not +left[0]:
-                del left[0]
-            if not left or not left[0][change]:
-                return change, min(+left[0]) if left else change
-            left[0][change] -= 1
+        remaining = [Counter({change: times for change, times in group.items() if change.by == by}) for group in orders.values()]
+        for change in changes:
+            if change.by != by:
+                continue
+            while remaining and not +remaining[0]:  # Unary plus drops the counts that have reached zero.
+                del remaining[0]
+            if not remaining or not remaining[0][change]:
+                return change, min(+remaining[0]) if remaining else change
+            remaining[0][change] -= 1
     return None
 
 
 def varying(text: str) -> str:
-    """The change that a text of `varies` is about, if it is about one."""
+    """Return the change to which an entry of a recording's `varies` refers, if it refers to one."""
     return NUMBER.sub("~", text.rpartition(": ")[0])

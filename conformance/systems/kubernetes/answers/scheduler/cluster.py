@@ -1,4 +1,9 @@
-"""The cluster of a recording, in which pods are bound and deleted from case to case."""
+"""Tracks the cluster's objects while a recording of kube-scheduler is replayed.
+
+A recorded case may continue in the cluster that the previous one has left. So after each decision this applies what happened in
+the recording (a binding, a nomination, deletions of pods), and provides the snapshot for the reference scheduler's next
+decision.
+"""
 
 from __future__ import annotations
 
@@ -14,21 +19,21 @@ KINDS_BY_RESOURCE = {kind.plural: kind for kind in KINDS}
 
 
 class Cluster:
-    """Objects by resource. A pod keeps its place in the order in which the scheduler has met the pods."""
+    """The objects by resource. Pods stay in the order in which the scheduler first observed them."""
 
     def __init__(self, lists: Mapping[str, Iterable[Object]]) -> None:
         if unknown := lists.keys() - KINDS_BY_RESOURCE.keys():
             raise CannotBeJudged(f"cluster: expected resources such as nodes, got {', '.join(sorted(unknown))}")
-        self._lists = {resource: [read(resource, each) for each in values] for resource, values in lists.items()}
-        self._pods = {_name(each): each for each in self._lists.pop("pods", ())}
+        self._lists = {resource: [read(resource, value) for value in values] for resource, values in lists.items()}
+        self._pods = {_name(pod): pod for pod in self._lists.pop("pods", ())}
 
     def snapshot(self) -> Snapshot:
-        """The state that the next decision is based on."""
+        """Return the state on which the next decision is based."""
         return Snapshot.of_lists({**self._lists, "pods": self._pods.values()})
 
     def change(self, pod: Object, then: Afterwards) -> None:
-        """Do what has happened after the decision about a pod. It is no longer nominated for a node, unless it is now."""
-        status = {name: each for name, each in pod.get("status", {}).items() if name != "nominatedNodeName"}
+        """Apply what happened after the decision about a pod. Its previous nomination, if any, is dropped."""
+        status = {name: value for name, value in pod.get("status", {}).items() if name != "nominatedNodeName"}
         if then.nominate:
             status["nominatedNodeName"] = then.nominate
         spec = {**pod["spec"], "nodeName": then.bind} if then.bind else pod["spec"]
@@ -47,7 +52,7 @@ class Cluster:
 
 
 def read(resource: str, value: Object) -> Object:
-    """An object with the fields that the API server always has. Raises CannotBeJudged."""
+    """Decode a recorded object, adding the fields that the API server always sets. Raises CannotBeJudged."""
     kind = KINDS_BY_RESOURCE[resource]
     try:
         found, _ = decode({**value, "apiVersion": kind.api_version, "kind": kind.name}, kind.api_version, kind.name)

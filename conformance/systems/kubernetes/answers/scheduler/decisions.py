@@ -1,6 +1,12 @@
-"""Decisions of the reference as recordings have them."""
+"""Runs the reference scheduler on one pod, and converts its decision to the format of recordings (recording.py).
+
+checker.py can then compare it field by field with the real kube-scheduler's. A recording has more than a scheduling cycle
+normally computes, such as the verdict of every filter on every node, so that is computed here in addition.
+"""
 
 from __future__ import annotations
+
+from typing import Literal
 
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import Decision, Preemption, Rejection, Victims
 from kubeproof.impl.scheduler.framework import Decision as Decided
@@ -9,29 +15,36 @@ from kubeproof.impl.scheduler.framework.explanation import all_rejections
 
 
 def decide(profile: Profile, pod: PodInfo, snapshot: Snapshot) -> Decision:
-    """Decide about a pod, and say all that recordings say."""
-    found = schedule(profile, pod, snapshot)
-    made_room = found.post_filter is not None and found.post_filter.chosen is not None
+    """Schedule a pod, and return the decision with all the details that a recording has."""
+    outcome = schedule(profile, pod, snapshot)
+    has_preempted = outcome.post_filter is not None and outcome.post_filter.chosen is not None
+    result: Literal["bound", "nominated", "pending"]
+    if outcome.node:
+        result = "bound"
+    elif has_preempted:
+        result = "nominated"
+    else:
+        result = "pending"
     return Decision(
-        result="bound" if found.node else "nominated" if made_room else "pending",
-        best=list(found.best) if found.node else [],
-        prefilter=_rejection(found.rejection) if found.rejection else None,
-        refused=_refused(profile, pod, snapshot, found),
-        alone={node: [*map(_rejection, each)] for node, each in all_rejections(profile, pod, snapshot).items()},
-        scores=_scores(found),
-        preemption=_preemption(found.post_filter) if found.post_filter and made_room else None,
-        message=found.message,
+        result=result,
+        best=list(outcome.best) if outcome.node else [],
+        prefilter=_rejection(outcome.rejection) if outcome.rejection else None,
+        refused=_refused(profile, pod, snapshot, outcome),
+        alone={node: [*map(_rejection, statuses)] for node, statuses in all_rejections(profile, pod, snapshot).items()},
+        scores=_scores(outcome),
+        preemption=_preemption(outcome.post_filter) if outcome.post_filter and has_preempted else None,
+        message=outcome.message,
     )
 
 
 def _refused(profile: Profile, pod: PodInfo, snapshot: Snapshot, found: Decided) -> dict[str, Rejection]:
-    """The rejections of all nodes, also if the pod has taken the one for which it was nominated."""
+    """Return the rejection of each node, even if the scheduler has skipped the other nodes for the pod's nominated one."""
     if found.rejection:
         return {}
     if found.node and found.node == pod.nominated_node:
-        status = {name: each for name, each in pod.status.items() if name != "nominatedNodeName"}
+        status = {name: value for name, value in pod.status.items() if name != "nominatedNodeName"}
         found = schedule(profile, PodInfo({**pod.object, "status": status}), snapshot)
-    return {node: _rejection(each) for node, each in found.rejected.items()}
+    return {node: _rejection(rejection) for node, rejection in found.rejected.items()}
 
 
 def _rejection(status: Status) -> Rejection:
@@ -39,7 +52,7 @@ def _rejection(status: Status) -> Rejection:
 
 
 def _scores(found: Decided) -> dict[str, dict[str, int]]:
-    """One node alone is taken without scores."""
+    """Return the scores by node and plugin. There are none if only one node was feasible."""
     return {
         node.name: {**{plugin: scores[number] for plugin, scores in found.scores.items()}, "total": found.totals[number]}
         for number, node in enumerate(found.feasible)
@@ -48,9 +61,12 @@ def _scores(found: Decided) -> dict[str, dict[str, int]]:
 
 
 def _preemption(result: PostFilterResult) -> Preemption:
-    """Which pods lose their nomination is only recorded if there is one best node."""
+    """Convert the result of preemption. The pods that lose their nomination are recorded only if there is one best node."""
     return Preemption(
-        {each.node: Victims(["/".join(pod.key) for pod in each.victims], each.violations) for each in result.candidates},
+        {
+            candidate.node: Victims(["/".join(pod.key) for pod in candidate.victims], candidate.violations)
+            for candidate in result.candidates
+        },
         list(result.best),
         ["/".join(pod.key) for pod in result.cleared] if len(result.best) == 1 else [],
     )

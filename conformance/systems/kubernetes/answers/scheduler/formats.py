@@ -1,4 +1,8 @@
-"""Recorded decisions of kube-scheduler."""
+"""Registers recorded decisions of kube-scheduler as a file format of `kubeproof check`.
+
+These are `kubernetes-answers` files whose header has `"of": "scheduler"`. recording.py defines their lines, and checker.py
+compares them with the reference scheduler. Both are imported only when such a file is opened, which keeps startup fast.
+"""
 
 from __future__ import annotations
 

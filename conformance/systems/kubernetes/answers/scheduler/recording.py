@@ -1,4 +1,9 @@
-"""Recorded decisions of kube-scheduler: a case on each line, which may go on from the one before."""
+"""The file format of recorded kube-scheduler decisions, against which the reference scheduler is checked.
+
+Each line is a `Case`: a pod, a cluster (or else the one that the previous case has left), and the real scheduler's `Decision`
+with its filter results, scores and preemption victims. `facts` flattens a decision into single values by field, node and
+plugin, so that checker.py can say exactly where two decisions differ.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ Object = dict[str, Any]
 
 
 class SchedulerHeader(Header, kw_only=True):
-    """Also names the filters in their order, and the weights of the scores."""
+    """The first line, with the filter plugins in order and the weights of the score plugins."""
 
     filters: list[str]
     weights: dict[str, int]
@@ -76,7 +81,7 @@ class Case(Struct):
 
 
 class Place(NamedTuple):
-    """Where a fact belongs that a decision states."""
+    """Identifies one value of a decision."""
 
     field: str
     node: str = ""
@@ -100,18 +105,18 @@ FIELDS = (
     "best",
     "message",
 )
-"""In the order in which they are compared: reasons come before conclusions."""
+"""The fields in the order of comparison: causes come before their consequences."""
 
 
 def facts(decision: Decision) -> dict[Place, object]:
-    """All that a decision states."""
+    """Return all values of a decision by their keys."""
     return dict(_facts(decision))
 
 
 def _facts(decision: Decision) -> Iterator[tuple[Place, object]]:
     rejections = [("prefilter", "", decision.prefilter)] if decision.prefilter else []
-    rejections += [("refused", node, each) for node, each in decision.refused.items()]
-    rejections += [("alone", node, each) for node, several in decision.alone.items() for each in several]
+    rejections += [("refused", node, refusal) for node, refusal in decision.refused.items()]
+    rejections += [("alone", node, refusal) for node, several in decision.alone.items() for refusal in several]
     for field, node, rejection in rejections:
         yield Place(f"{field}.code", node, rejection.by), rejection.code
         yield Place(f"{field}.reasons", node, rejection.by), _named(sorted(rejection.reasons))
@@ -119,9 +124,9 @@ def _facts(decision: Decision) -> Iterator[tuple[Place, object]]:
         for plugin, score in scores.items():
             yield (Place("total", node) if plugin == "total" else Place("score", node, plugin)), score
     if decision.preemption:
-        for node, each in decision.preemption.candidates.items():
-            yield Place("preemption.victims", node), _named(each.victims)
-            yield Place("preemption.pdbViolations", node), each.pdb_violations
+        for node, candidate in decision.preemption.candidates.items():
+            yield Place("preemption.victims", node), _named(candidate.victims)
+            yield Place("preemption.pdbViolations", node), candidate.pdb_violations
         yield Place("preemption.best"), _named(sorted(decision.preemption.best))
         yield Place("preemption.cleared"), _named(sorted(decision.preemption.cleared))
     yield Place("result"), decision.result
@@ -129,6 +134,6 @@ def _facts(decision: Decision) -> Iterator[tuple[Place, object]]:
     yield Place("message"), decision.message
 
 
-def _named(several: list[str]) -> str:
-    """Names or reasons for people."""
-    return Described(", ".join(several) or "none")
+def _named(texts: list[str]) -> str:
+    """Join names or reasons for a message."""
+    return Described(", ".join(texts) or "none")
