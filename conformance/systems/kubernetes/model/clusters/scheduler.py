@@ -1,4 +1,9 @@
-"""The scheduler: what it remembers, what it has not seen yet, and bindings whose outcome it does not know."""
+"""Example clusters for races between the scheduler's cache, its informers and its asynchronous bindings.
+
+There are two families. In the first, nodes and pods come and go, and the cache must match the cluster once the scheduler has
+caught up. In the second, a binding is delayed, loses its response or races with another scheduler, and no node may be
+overcommitted. The explorer checks each property in every interleaving.
+"""
 
 from __future__ import annotations
 
@@ -25,42 +30,42 @@ PRIORITIES = Resource("/apis/scheduling.k8s.io/v1", "priorityclasses")
 
 
 def remove(resource: Resource, name: str) -> api.Sent:
-    """Delete an object at once."""
+    """Return the request that deletes an object without a grace period."""
     namespace = "" if resource == NODES else DEFAULT
     return send("DELETE", resource.path(namespace, name), {"gracePeriodSeconds": 0})
 
 
 def scheduler(bugs: Bugs, **faults: Any) -> SchedulerProgram:
-    """The scheduler with its documented bugs."""
+    """Return the scheduler with the injected bugs."""
     return SchedulerProgram(bugs.of(SchedulerBugs()), **faults)
 
 
-# ---- what it remembers
+# ---- the scheduler's cache
 
 
 def _remembers_rightly(bugs: SchedulerBugs, view: View, states: Mapping[str, Any]) -> bool:
-    """Whether a scheduler that has seen everything, and waits for nothing, knows the nodes and their pods."""
+    """Whether the scheduler's cache has the right nodes and pods. This is checked only when nothing is pending or in flight."""
     state = states["scheduler"]
     if not isinstance(state, Scheduling) or any(state.pending) or state.calls or state.scheduler.tasks:
         return True
-    known = Scheduler.restore(state.scheduler, api.START, ONE_PROFILE, bugs).snapshot(PROFILE)
-    seen = {
-        name: (node.node.object["status"]["allocatable"], {pod.uid for pod in node.pods}) for name, node in known.nodes.items()
+    snapshot = Scheduler.restore(state.scheduler, api.START, ONE_PROFILE, bugs).snapshot(PROFILE)
+    cached = {
+        name: (node.node.object["status"]["allocatable"], {pod.uid for pod in node.pods}) for name, node in snapshot.nodes.items()
     }
     pods = view.all("pods")
-    there = {
+    actual = {
         node["metadata"]["name"]: (
             node["status"]["allocatable"],
             {pod["metadata"]["uid"] for pod in pods if pod["spec"].get("nodeName") == node["metadata"]["name"]},
         )
         for node in view.all("nodes")
     }
-    promised = {pod.uid for each in known.nominated.values() for pod in each}
-    return seen == there and promised <= {pod["metadata"]["uid"] for pod in pods}
+    nominated = {pod.uid for nominees in snapshot.nominated.values() for pod in nominees}
+    return cached == actual and nominated <= {pod["metadata"]["uid"] for pod in pods}
 
 
 def memory(*requests: api.Sent, setup: Requests = (), breaks: int = 0) -> Any:
-    """A cluster in which users do this while pods are scheduled, and watches may break."""
+    """Return the builder of a cluster in which a user sends `requests` while pods are scheduled and watches may break."""
 
     def cluster(bugs: Bugs) -> Cluster:
         program = scheduler(bugs, breaks=bool(breaks), ticks=False)
@@ -72,30 +77,30 @@ def memory(*requests: api.Sent, setup: Requests = (), breaks: int = 0) -> Any:
     return cluster
 
 
-# ---- room
+# ---- the capacity of nodes
 
 
 def has_room(view: View, _states: object) -> bool:
-    """Whether no node has more pods than it has room for."""
+    """Whether the CPU requests of each node's pods fit on that node."""
     used: Counter[str] = Counter()
     for pod in view.all("pods"):
         if node := pod["spec"].get("nodeName"):
             used[node] += parse(pod["spec"]["containers"][0]["resources"]["requests"]["cpu"]).nanos
-    free = {node["metadata"]["name"]: parse(node["status"]["allocatable"]["cpu"]).nanos for node in view.all("nodes")}
-    return all(amount <= free.get(node, 0) for node, amount in used.items())
+    allocatable = {node["metadata"]["name"]: parse(node["status"]["allocatable"]["cpu"]).nanos for node in view.all("nodes")}
+    return all(amount <= allocatable.get(node, 0) for node, amount in used.items())
 
 
 ROOM = Promise("nodes_have_room", "No node has more pods than it has capacity for.", has_room)
 
 
 def unknown_binding(bugs: Bugs) -> Cluster:
-    """The answer to a binding gets lost."""
+    """The response to a binding is lost."""
     setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second")
     return Cluster(ROOM, {"scheduler": scheduler(bugs, lost_answers=True)}, setup, {"lost answers": 1})
 
 
 def late_binding(bugs: Bugs) -> Cluster:
-    """The event about a binding takes long."""
+    """The watch event of a binding is delayed."""
     setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second")
     return Cluster(ROOM, {"scheduler": scheduler(bugs)}, setup)
 
@@ -121,7 +126,7 @@ def two_profiles(bugs: Bugs) -> Cluster:
 
 
 def two_schedulers(_bugs: Bugs, others: int = 1) -> Cluster:
-    """A scheduler has lost its lease and binds one more pod, while the next one leads."""
+    """A scheduler has lost its Lease and binds one more pod, while its successor is already leader."""
     program = SchedulerProgram(ticks=False)
     setup = ACCOUNT, new_node("a"), new_pod("first"), new_pod("second")
     return Cluster(ROOM, {f"scheduler {number}": program for number in range(1 + others)}, setup)

@@ -1,4 +1,9 @@
-"""A rolling upgrade: masters get a new version one after the other, and whoever is first leads."""
+"""Example clusters for version skew during a rolling upgrade of three control-plane nodes.
+
+A controller manager must not be newer than any API server. If the nodes are upgraded one by one, an upgraded controller manager
+can win the election while old API servers remain. Upgrading all API servers first prevents that. Only the versions and the
+leader election are modelled.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ MANAGER = "controller manager"
 
 
 class Version(NamedTuple):
-    """The programs of a master that are new, and whether its controller manager leads."""
+    """The upgraded components of a control-plane node, and whether its controller manager is leader."""
 
     new: frozenset[str] = frozenset()
     leads: bool = False
@@ -27,7 +32,7 @@ class Version(NamedTuple):
 
 @dataclass(frozen=True)
 class Master(Program):
-    """A master whose controller manager leads when it can."""
+    """A control-plane node whose controller manager tries to become leader."""
 
     name: str
 
@@ -39,16 +44,17 @@ class Master(Program):
             yield Event("lead")
 
     def do(self, state: Version, _event: Event) -> Work:
-        return Done(state._replace(leads=True)) if (yield from acquired(self.name, 0)) else None
+        is_leader = yield from acquired(self.name, 0)
+        return Done(state._replace(leads=True)) if is_leader else None
 
     def observe(self, state: Version, change: str, *, can_wait: bool = True) -> Version:  # noqa: ARG002
-        """A program is replaced by a new one."""
+        """Upgrade the component that `change` names. A controller manager loses its leadership by that."""
         return Version(state.new | {change}, state.leads and change != MANAGER)
 
 
 @dataclass(frozen=True)
 class Operator(Program):
-    """Upgrades the programs of masters in an order, several at once."""
+    """Performs the upgrade. Each entry of `order` has the (node, component) pairs that are replaced in one step."""
 
     order: tuple[tuple[tuple[str, str], ...], ...]
 
@@ -60,25 +66,25 @@ class Operator(Program):
             yield Event("upgrade")
 
     def do(self, state: int, _event: Event) -> Work:
-        yield from ()
+        yield from ()  # A step must be a generator, even if it calls no other component.
         replaced = self.order[state]
         ended = [(LEASES, master) for master, program in replaced if program == MANAGER]
         return Done(state + 1, notifications=(*replaced, *ended))
 
 
 def rolling_upgrade(_bugs: Bugs, *, servers_first: bool = False) -> Cluster:
-    """Three masters are upgraded one after the other; or first their API servers, and then their controller managers."""
+    """Three control-plane nodes are upgraded one by one. With `servers_first`, all API servers are upgraded first."""
 
     def fits(_view: View, states: Mapping[str, Any]) -> bool:
-        masters = [states[name] for name in MASTERS]
-        are_old = any(SERVER not in each.new for each in masters)
-        return not (are_old and any(each.leads and MANAGER in each.new for each in masters))
+        nodes = [states[name] for name in MASTERS]
+        has_old_server = any(SERVER not in node.new for node in nodes)
+        return not (has_old_server and any(node.leads and MANAGER in node.new for node in nodes))
 
     promise = Promise("no_version_skew", "No leader is newer than an API server.", fits)
     together = tuple([((name, SERVER), (name, MANAGER)) for name in MASTERS])
     apart = tuple([((name, program),) for program in (SERVER, MANAGER) for name in MASTERS])
-    masters = {name: Master(name) for name in MASTERS}
-    return Cluster(promise, {LEASES: Leases(1), **masters, "operator": Operator(apart if servers_first else together)})
+    nodes = {name: Master(name) for name in MASTERS}
+    return Cluster(promise, {LEASES: Leases(1), **nodes, "operator": Operator(apart if servers_first else together)})
 
 
 CLUSTERS: Clusters = {"rolling-upgrade": rolling_upgrade, "servers-first": partial(rolling_upgrade, servers_first=True)}

@@ -1,17 +1,21 @@
-"""Failover: a workload on a cluster with several control-plane nodes, of which parts fail.
+"""The model behind `kubeproof explore failover`: what can happen to a workload when part of an HA control plane fails.
 
-system                            the settings, and the system that they describe
-items  symmetry  state            objects without generated names, and the state made of them
-reductions  shortcuts             what a state can omit, and orders of steps that the search can omit
-server  components                the code of impl/
-scopes  aliases  dialogue         what it is shown, so that each call is remembered by what it reads
-workloads  users  controllers     the objects of each workload, and who acts on them
-syncs  effects                    what components can do, and the objects after that
-steps  faults                     what can happen
-history  work_queue               what a state remembers of earlier steps
-properties  narration             guarantees and hazards, steps as sentences
-transcript                        steps as data
-informers                         the same cluster with the informers and caches of each process, which is far slower
+It runs the controllers, scheduler, kubelet and API server of `impl/`, but keeps no cache or queue for each process. A state is
+just the stored objects and a bounded number of delays, such as a stale cache or a request in flight. A step is one sync of a
+component, a user's request, or a fault. Start reading at `system`, `state` and `steps`.
+
+    system                            the settings, and the explorer's system for them
+    items  symmetry  state            interned objects, their canonical names, and the state made of them
+    reductions  shortcuts             what a state can omit, and orders of steps that the search can omit
+    server  components                the calls into impl/
+    scopes  aliases  dialogue         memoization of these calls by what they read
+    workloads  users  controllers     the objects of each workload, and who acts on them
+    syncs  effects                    the syncs that components can run, and the objects after them
+    steps  faults                     the transitions
+    history  work_queue               what a state records of earlier steps
+    properties                        guarantees and hazards
+    narration  transcript             counterexamples as sentences, and as data
+    informers                         a far slower model with the informers of each process, as a cross-check
 """
 
 from kubeproof.conformance.systems.kubernetes.model.failover.system import model

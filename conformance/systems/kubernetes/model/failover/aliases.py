@@ -1,6 +1,9 @@
-"""Shows a component its pods and nodes under numbers in the order in which it meets them.
+"""Renumbers pods and nodes before a component reads them, so that its memoized syncs are reused more often.
 
-No component depends on these names, so its code runs once for all states that differ only in them and in what it does not read.
+A kubelet does the same for `pod-3` on `node-1` as for `pod-0` on `node-0`, but the memoization in `dialogue` would treat these
+as different inputs. `Aliases` sits between a sync and the state. It numbers the tokens (the names of pods and nodes, see
+`items`) in the order in which the sync meets them, and translates the sync's requests back. This is sound because no component
+depends on these names.
 """
 
 from __future__ import annotations
@@ -30,16 +33,16 @@ class Aliases(dict[str, str]):
         return alias
 
     def run(self, function: Callable[[Ask], End], ask: Ask) -> End:
-        """Run a sync that knows only aliases."""
-        end = function(lambda question: self._answer(ask(self._question(question))))
+        """Run a sync on aliases, and translate its result back."""
+        end = function(lambda query: self._answer(ask(self._question(query))))
         return end if end.containers is None else end._replace(containers=end.containers.renamed(self.back))
 
-    def _question(self, question: Item | Select | str) -> Hashable:
-        if isinstance(question, Select) and question.value in self.back:
-            return Select(question.collection, question.index, self.back[str(question.value)])
-        return question.renamed(self.back) if isinstance(question, Item) else question
+    def _question(self, query: Item | Select | str) -> Hashable:
+        if isinstance(query, Select) and query.value in self.back:
+            return Select(query.collection, query.index, self.back[str(query.value)])
+        return query.renamed(self.back) if isinstance(query, Item) else query
 
-    def _answer(self, answer: Any) -> Hashable:
-        if isinstance(answer, Reply):
-            return Reply(Served(answer.served.code, answer.served.body.renamed(self), None), answer.has_changed)
-        return tuple([each.renamed(self) if isinstance(each, Item) else self[each] for each in answer])
+    def _answer(self, response: Any) -> Hashable:
+        if isinstance(response, Reply):
+            return Reply(Served(response.served.code, response.served.body.renamed(self), None), response.has_changed)
+        return tuple([element.renamed(self) if isinstance(element, Item) else self[element] for element in response])

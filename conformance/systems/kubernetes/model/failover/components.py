@@ -1,7 +1,10 @@
-"""One sync of a controller, a kubelet or the scheduler of impl/, as a function of what it reads and of the responses it gets.
+"""Runs a single sync of a controller, a kubelet or the scheduler of `impl/` for the failover model.
 
-A component keeps nothing between two syncs: once its cache has caught up, it acts like one that has just listed all objects.
-The model in informers.py makes no such assumption, and tests compare the two.
+Each sync is a pure function of a callback `ask`, through which it reads its cache (`Select`) and sends its requests. So `syncs`
+can give it current or stale objects, or withhold a response, and `dialogue` can memoize it.
+
+A component keeps nothing between two syncs. The assumption is that, once its cache has caught up, it acts like one that has
+just listed all objects. The model in `informers` makes no such assumption, and tests compare the two.
 """
 
 from __future__ import annotations
@@ -40,12 +43,13 @@ CAPACITY = {"cpu": "1", "pods": "10"}
 OPTIONS = DEFAULT._replace(node_monitor_period=DEFAULT.node_monitor_grace_period + 1)
 """The node lifecycle controller looks at the nodes once in a grace period, as nothing happens in the passes between."""
 WAITS_MAX = 3
-"""A sync that changes nothing, but asks to be repeated later, is repeated so often."""
+"""How often a sync is repeated if it changes nothing but requeues its key with a delay."""
 JOB_S = 60
+"""How long the container of a Job runs."""
 
 
 class Select(NamedTuple):
-    """A question for the cached objects of a collection that an index has under a value."""
+    """A look-up in the informer cache by index, like client-go's `ByIndex`."""
 
     collection: str
     index: Index  # type: ignore[assignment]
@@ -53,20 +57,21 @@ class Select(NamedTuple):
 
 
 class Reply(NamedTuple):
-    """The answer to a request, which is asked as an item: the response, and whether the request has changed its object."""
+    """What `ask` returns for an API request: the response, and whether the request has changed its object."""
 
     served: Served
     has_changed: bool
 
 
 UNREACHABLE, PLACED = "unreachable", "placed"
-"""Questions for the nodes whose kubelets do not reach the API server, and for the pods that occupy nodes (`placed`)."""
+"""The queries for the nodes whose kubelets cannot reach the API server, and for the pods that occupy nodes (`placed`)."""
 
 
 class End(NamedTuple):
-    """The end of a sync: the collections in which it has to observe its own writes, and what a kubelet has of its pod.
+    """The result of a sync.
 
-    A key `is_requeued` if its controller syncs it again without an event.
+    `awaited` has the collections in which the controller expects to observe its own writes. `containers` is what a kubelet now
+    has of the pod on its machine. `is_requeued` says that the key will be synced again without an event.
     """
 
     awaited: frozenset[str] = frozenset()
@@ -85,7 +90,10 @@ def everything(_value: Object) -> Iterable[Hashable]:
 
 
 class _Session(View):
-    """The cache and the connection of a component. Node Leases are not stored: a reachable kubelet has renewed its own."""
+    """A component's cache and API connection, both backed by `ask`.
+
+    Node Leases are not stored. They are made up on demand: a reachable kubelet has always just renewed its own.
+    """
 
     def __init__(self, ask: Ask, node: str = "") -> None:
         super().__init__()
@@ -102,7 +110,8 @@ class _Session(View):
 
     def select(self, resource: Resource, index: Index, value: Hashable) -> list[Object]:
         found: Items = self._ask(Select(resource.plural, index, value))
-        return [each.value for each in found if not self._node or resource != PODS or each.node == self._node]
+        # A kubelet watches only the pods of its node.
+        return [item.value for item in found if not self._node or resource != PODS or item.node == self._node]
 
     def send(self, request: Request) -> Response:
         """Send a request, and return its response."""
@@ -119,13 +128,14 @@ class _Session(View):
         return reply.served.response()
 
     def run(self, workers: Workers, key: Hashable, agent: str, waits: int = WAITS_MAX) -> None:
-        """Sync a key, and again after each of so many waits that it asks for, until that changes an object."""
+        """Sync a key. While that only requeues it, advance the time and sync again, at most `waits` times."""
         workers.view = self
         for _ in range(1 + waits):
             for _ in answered(workers.work_on(0, key, self.now, agent), self.send):
                 pass
             time = workers.next_time()
-            if self.has_changed or time is None or time < self.now + 0.1:  # the last is the retry after an error
+            is_error_retry = time is not None and time < self.now + 0.1
+            if self.has_changed or time is None or is_error_retry:
                 return
             self.now = time
 
@@ -141,8 +151,8 @@ def reconcile(controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, ha
     if not has_timeouts:
         session.now = next((clock.value["time"] for clock in ask(Select(CLOCKS, everything, None))), NOW)
     session.run(workers, key, "kube-controller-manager", WAITS_MAX if has_timeouts else 0)
-    written = [each for _, some in workers.export(0).workers[0].written for each in some]
-    awaited = frozenset([each.resource.plural for each in written if not workers.has_seen(each, session.now)])
+    written = [write for _, writes in workers.export(0).workers[0].written for write in writes]
+    awaited = frozenset([write.resource.plural for write in written if not workers.has_seen(write, session.now)])
     return End(awaited, is_requeued=workers.next_time() is not None)
 
 
@@ -174,17 +184,17 @@ def sync_pod(bugs: NodeBugs, node: str, uid: str, ask: Ask) -> End:
     machine = _machine(node, ask(Select(CONTAINERS, by_node, node)))
     session = _Session(ask, node)
     controller = pods_controller(machine, bugs)
-    pod = next((each for each in session.select(PODS, by_node, node) if each["metadata"]["uid"] == uid), None)
+    pod = next((cached for cached in session.select(PODS, by_node, node) if cached["metadata"]["uid"] == uid), None)
     if pod is not None or uid in controller.starts:
         session.run(Workers([controller], NO_BUGS), uid, f"kubelet/{node}")
-    known = machine.pods.get(uid)
-    run = known and known.containers[0].run
-    if known is None or run is None:
+    node_pod = machine.pods.get(uid)
+    run = node_pod and node_pod.containers[0].run
+    if node_pod is None or run is None:
         return End()
-    restarts = "Never" if known.containers[0].how.ends_s == JOB_S else "Always"
-    spec = {"nodeName": node, "restartPolicy": restarts, "containers": [container(known.containers[0].image)]}
-    status = {} if known.is_running(session.now) else {"exitCode": run.exit_code}
-    metadata = {"namespace": known.namespace, "name": known.name, "uid": uid}
+    restart_policy = "Never" if node_pod.containers[0].how.ends_s == JOB_S else "Always"
+    spec = {"nodeName": node, "restartPolicy": restart_policy, "containers": [container(node_pod.containers[0].image)]}
+    status = {} if node_pod.is_running(session.now) else {"exitCode": run.exit_code}
+    metadata = {"namespace": node_pod.namespace, "name": node_pod.name, "uid": uid}
     return End(containers=Item.of({"kind": "Containers", "metadata": metadata, "spec": spec, "status": status}))
 
 
@@ -197,19 +207,19 @@ def _machine(node: str, containers: Items) -> Machine:
     """Return a machine on which these containers have just started, or have exited. Those of Jobs exit by themselves."""
     machine = Machine(node, 1, CAPACITY)
     machine.behaviours = lambda pod, _: Behaviour(JOB_S) if pod["spec"]["restartPolicy"] == "Never" else Behaviour()
-    for each in containers:
-        known = cared_for(each.value, machine.come(each.value, NOW), NOW, machine.behaviours)
-        machine.admitted[each.uid] = PodInfo(each.value)
-        if "exitCode" in each.value["status"]:
-            exited = known.containers[0]._replace(run=Run(START, START, each.value["status"]["exitCode"]))
-            known = known._replace(containers=(exited,), is_stopping=True)
-        machine.keep(known, NOW)
+    for item in containers:
+        node_pod = cared_for(item.value, machine.come(item.value, NOW), NOW, machine.behaviours)
+        machine.admitted[item.uid] = PodInfo(item.value)
+        if "exitCode" in item.value["status"]:
+            exited = node_pod.containers[0]._replace(run=Run(START, START, item.value["status"]["exitCode"]))
+            node_pod = node_pod._replace(containers=(exited,), is_stopping=True)
+        machine.keep(node_pod, NOW)
     return machine
 
 
 @cache
 def placed(pod: Item) -> Item | None:
-    """Return what a pod on a node means to the scheduler, which does not watch pods that have ended."""
+    """Reduce a pod to what matters for scheduling others: its node and requests. Return None if it is unbound or finished."""
     if not pod.node or has_ended(pod.value):
         return None
     return Item.of({"spec": {"nodeName": pod.node, "containers": [container("")]}, "status": {}})
@@ -229,14 +239,14 @@ def schedule(name: str, node: str, ask: Ask) -> End:
     session = _Session(ask)
     scheduler = Scheduler(bugs=AS_RELEASED)
     others: Iterable[Any] = [
-        each.value | {"metadata": {"namespace": "default", "name": f"placed-{number}", "uid": f"placed-{number}"}}
-        for number, each in enumerate(ask(PLACED))
+        placement.value | {"metadata": {"namespace": "default", "name": f"placed-{number}", "uid": f"placed-{number}"}}
+        for number, placement in enumerate(ask(PLACED))
     ]
     scheduler.replace("nodes", session.all(NODES), NOW)
     claims = [*map(_bind, session.all(PERSISTENT_VOLUME_CLAIMS))]
     scheduler.replace(CLAIMS, claims, NOW)
     scheduler.replace(
-        "persistentvolumes", [{"metadata": {"name": each["spec"]["volumeName"]}, "spec": {}} for each in claims], NOW
+        "persistentvolumes", [{"metadata": {"name": claim["spec"]["volumeName"]}, "spec": {}} for claim in claims], NOW
     )
     scheduler.replace("pods", [*others, *session.select(PODS, by_name, name)], NOW)
     for number, request in scheduler.schedule(NOW, lambda best: node if node in best else best[0]) or ():

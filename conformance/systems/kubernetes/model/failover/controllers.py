@@ -1,4 +1,9 @@
-"""The controllers that act on workloads, by the `kind` of their tasks."""
+"""The table of the controllers that run in the failover model.
+
+`OWNERS` maps each kind of workload to its controller in `impl/`, and to the collections in which a stale cache can change what
+that controller does. Only these are explored as stale. `COLLECTORS` lists what the garbage collector handles. The keys of both
+are the `kind` of a `syncs.Task`.
+"""
 
 from __future__ import annotations
 
@@ -20,9 +25,9 @@ from kubeproof.impl.controllers.stateful_set import stateful_set
 
 
 class Owner(NamedTuple):
-    """The controller of a kind, and the collections in which its cache can be stale to any effect.
+    """The controller of a kind, and the collections in which a stale cache can affect it.
 
-    If it `has_timeouts`, these are assumed to have expired whenever that changes an object.
+    With `has_timeouts`, its timeouts are assumed to have expired whenever that changes an object.
     """
 
     controller: Callable[[Bugs, Fixes], Controller]
@@ -48,4 +53,4 @@ def collector_of(collection: str) -> str:
     return f"garbage collector of {collection}"
 
 
-COLLECTORS = {collector_of(each.plural): each for each in (PODS, REPLICA_SETS, PERSISTENT_VOLUME_CLAIMS)}
+COLLECTORS = {collector_of(resource.plural): resource for resource in (PODS, REPLICA_SETS, PERSISTENT_VOLUME_CLAIMS)}

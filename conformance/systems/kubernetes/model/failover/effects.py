@@ -1,7 +1,11 @@
-"""What a step does to some objects, and the objects of a state after that.
+"""Applies the writes of a step to a state of the failover model.
 
-An effect does not depend on the objects that it leaves alone, so many states share it. They also share the work of renaming,
-which concerns only the objects that mention pods or nodes.
+An `Effect` is a diff: the objects that a step removes and adds. It does not depend on the untouched objects, so many states
+share it. `Outcomes` applies an effect, drops what no longer matters (`reductions`, `shortcuts`), and gives pods and nodes their
+canonical names (`symmetry`).
+
+Renaming is the expensive part, and concerns only the objects that mention a pod or a node. So these `named` objects and the
+other, `plain` ones are processed and cached separately.
 """
 
 from __future__ import annotations
@@ -26,7 +30,7 @@ REPLACEMENT_DELETED = "replacement deleted"
 
 
 class Exchange(NamedTuple):
-    """A request with its object before, and what the API server has made of it."""
+    """A request, its target object before it, and the API server's result."""
 
     request: Item
     before: Item | None
@@ -45,10 +49,11 @@ Difference = tuple[frozenset[Item], frozenset[Item]]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Effect:
-    """Some `exchanges`, and some changes `outside` of the objects that they address, with the names of the state before.
+    """The API `exchanges` of a step and its changes `outside` them, such as to containers, in the names of the state before.
 
-    `changed` has the keys of all changed objects, `breaches` what the writes must not have done, and `successes` counts the
-    containers that have exited with code 0. `plain` is about the objects without tokens, and `named` about the others.
+    `changed` has the keys of all changed objects, and `breaches` the forbidden things that the writes have done. `successes`
+    counts the containers that have exited with code 0. `plain` is the diff of the objects without tokens, and `named` that of
+    the others.
     """
 
     exchanges: tuple[Exchange, ...]
@@ -63,25 +68,29 @@ class Effect:
 @cache
 def effect_of(exchanges: tuple[Exchange, ...] = (), outside: tuple[Change, ...] = ()) -> Effect:
     """Return the effect of writes and other changes."""
-    writes = [each for each in exchanges if each.has_changed]
+    writes = [exchange for exchange in exchanges if exchange.has_changed]
     removed = set[Item]()
-    last = dict[str, Item | None]()
-    for before, after in (*[(each.before, each.served.after) for each in writes], *outside):
+    latest = dict[str, Item | None]()
+    for before, after in (*[(exchange.before, exchange.served.after) for exchange in writes], *outside):
         if before is not None:
             removed.add(before)
-            last[before.key] = None
+            latest[before.key] = None
         if after is not None:
-            last[after.key] = after
-    plain, named = zip(*[map(frozenset, _split(tuple(filter(None, some)))) for some in (removed, last.values())], strict=True)
-    breaches = frozenset([breach for each in writes for breach in _breaches(each)])
-    successes = sum([_has_succeeded(after) and not _has_succeeded(before) for before, after in outside])
-    return Effect(exchanges, outside, shared(frozenset(last)), shared(breaches), successes, shared(plain), shared(named))
+            latest[after.key] = after
+    plain_removed, named_removed = _split(tuple(removed))
+    plain_added, named_added = _split(tuple(filter(None, latest.values())))
+    plain = frozenset(plain_removed), frozenset(plain_added)
+    named = frozenset(named_removed), frozenset(named_added)
+    breaches = frozenset([breach for exchange in writes for breach in _breaches(exchange)])
+    successes = sum(1 for before, after in outside if _has_succeeded(after) and not _has_succeeded(before))
+    return Effect(exchanges, outside, shared(frozenset(latest)), shared(breaches), successes, shared(plain), shared(named))
 
 
 class Outcome(Struct, frozen=True, gc=False):
-    """The canonical `items` after an effect and the `removals` that follow at once.
+    """The canonical `items` after an effect, and after the `removals` of pods that follow immediately.
 
-    `renaming` leads to their names, and the renamings `same` leave them as they are.
+    `renaming` maps the old tokens to the canonical ones. `same` has the automorphisms: the renamings that leave the items
+    unchanged.
     """
 
     items: Items
@@ -91,9 +100,10 @@ class Outcome(Struct, frozen=True, gc=False):
 
 
 class Outcomes:
-    """Applies effects to the objects of states, in which those without tokens come first.
+    """Applies effects to the objects of states, with memoization. Objects without tokens come first in a state.
 
-    It `keeps_counted` pods if a restore can bring them back. With `removals`, it takes shortcuts (shortcuts.py).
+    `keeps_counted` keeps the pods that a Job has already counted, since a restore can bring them back. If `removals` is given,
+    the reductions of `shortcuts` apply too.
     """
 
     def __init__(
@@ -102,7 +112,8 @@ class Outcomes:
         self._removals = removals
         self._has_symmetry = has_symmetry
         self._keeps_counted = keeps_counted
-        self._plain, self._named = cache(applied), cache(self._renamed)
+        self._plain = cache(applied)
+        self._named = cache(self._renamed)
         self._known: dict[Items, Items] = {}
 
     def of(self, items: Items, effect: Effect) -> Outcome:
@@ -115,11 +126,13 @@ class Outcomes:
     def _renamed(self, named: Items, difference: Difference) -> Outcome:
         items = applied(named, difference)
         removals = self._removals(items) if self._removals else ()
-        for each in removals:
-            items = applied(items, each.named)
+        for removal in removals:
+            items = applied(items, removal.named)
         kept = [*filterfalse(reductions.is_rejected, items)]
-        kept = kept if self._keeps_counted else reductions.without_counted(kept)
-        kept = shortcuts.without_strays(shortcuts.with_retired(kept)) if self._removals else kept
+        if not self._keeps_counted:
+            kept = reductions.without_counted(kept)
+        if self._removals:
+            kept = shortcuts.without_strays(shortcuts.with_retired(kept))
         items, renaming = canonical(kept) if self._has_symmetry else compacted(kept)
         return Outcome(shared(items), renaming, automorphisms(items) if self._has_symmetry else (), removals)
 
@@ -133,10 +146,11 @@ def applied(items: Items, difference: Difference) -> Items:
 @lru_cache(1 << 16)
 def _split(items: Items) -> tuple[Items, Items]:
     """Return the objects without tokens, and the others."""
-    return tuple([each for each in items if not each.tokens]), shared(tuple([each for each in items if each.tokens]))
+    return tuple([item for item in items if not item.tokens]), shared(tuple([item for item in items if item.tokens]))
 
 
 def _breaches(exchange: Exchange) -> Iterator[str]:
+    """Yield the forbidden things that a successful write has done."""
     request = exchange.request
     before = exchange.before
     after = exchange.served.after

@@ -1,8 +1,11 @@
-"""Faults of the control plane. A fault and the recovery from it are one step: a time without a leader or a quorum adds no
-behavior to that of a slow leader.
+"""The control-plane faults of the failover model, as transitions.
 
-etcd appears as its clients observe it: a write is applied once or not at all, possibly after its client has timed out. The
-scenarios `etcd-...` and `raft-...` explore why.
+A leader can crash, pause or be partitioned; an API server, etcd's leader or a whole machine can be lost; a backup can be
+restored. A fault matters most in the middle of a sync, so `Faults` yields a move for each write at which it can strike.
+
+A fault and the recovery from it are one step, since a time without a leader or a quorum adds no behavior to that of a slow
+leader. etcd appears as its clients observe it: a write is applied once or not at all, possibly after its client has timed out.
+The scenarios `etcd-...` and `raft-...` explore why.
 """
 
 from __future__ import annotations
@@ -45,7 +48,7 @@ STACKED, EXTERNAL = TOPOLOGIES = "stacked", "external"
 LEADERS = {MANAGER: Task("replicasets", NAME), SCHEDULER: Task(SCHEDULER)}
 """A task for each kind of process that needs a Lease."""
 OUTAGE, WRITES_LOST = "outage", "writes lost"
-"""Marks of states."""
+"""Marks of a state: the last step made the API unavailable, or lost writes."""
 REPLACE = "replace the machine"
 
 
@@ -77,31 +80,40 @@ class Faults:
 
     def _deposed(self, name: str, state: State, after: State) -> Iterator[Move]:
         """Yield the ways in which a leader loses its Lease, also between two of its writes."""
+        if not takes_over():
+            return
         steps = self._steps
-        for process, task in LEADERS.items() if takes_over() else ():
-            delays = tuple([new for each in state.delays if (new := _inherited(name, each, process))])
-            former = tuple(sorted({*state.past.former, *([process] if name == PAUSE else [])}))
-            deposed = replace(after, delays=delays, past=after.past._replace(former=former))
+        for process, task in LEADERS.items():
+            delays = tuple([new for delay in state.delays if (new := _inherited(name, delay, process))])
+            former = set(state.past.former)
+            if name == PAUSE:  # Only a paused leader survives the loss of its Lease.
+                former.add(process)
+            deposed = replace(after, delays=delays, past=after.past._replace(former=tuple(sorted(former))))
             yield steps.taken(Move(name, deposed, task, effect_of(), costs=FAULTS))
             for sync in steps.possible(state):
-                for effect, _ in prefixes(sync.effect)[1:] if sync.task.process == process else ():
+                if sync.task.process != process:
+                    continue
+                for effect, _ in prefixes(sync.effect)[1:]:
                     yield steps.taken(Move(name, deposed, sync.task, effect, costs=FAULTS))
 
     def _unanswered(self, name: str, state: State, after: State) -> Iterator[Move]:
         """Yield the syncs of which one write gets no response: it was applied, or is lost, or will be applied."""
         steps = self._steps
         if name != ETCD_LEADER:
-            after = replace(after, delays=tuple([_reconnected(each) for each in after.delays]))
+            after = replace(after, delays=tuple([_reconnected(delay) for delay in after.delays]))
         yield steps.taken(Move(name, after, A_USER, effect_of(), costs=FAULTS))
         for sync in steps.possible(after):
             for number, exchange in enumerate(sync.effect.exchanges):
-                for is_applied in (True, False) if exchange.has_changed else ():
+                if not exchange.has_changed:
+                    continue
+                for is_applied in (True, False):
                     failed = steps.syncs.failed(state.items, sync, Lost(number, is_applied))
                     move = Move(name, after, sync.task, failed.effect, costs=FAULTS)
                     yield from steps.with_misses(state, move, failed.awaited)
                     if not is_applied and after.left.delays:
                         request = postponed(exchange)
-                        request = request.outdated if request.key in _changed_after(failed.effect, number) else request
+                        if request.key in _changed_after(failed.effect, number):
+                            request = request.outdated
                         yield steps.taken(replace(move, begun=Delay(NETWORK, sync.task, "", (request,))))
 
     def _machine(self, state: State, after: State) -> Iterator[Move]:
@@ -112,19 +124,25 @@ class Faults:
             return
         is_last = lost == self._masters
         after = replace(after, past=after.past._replace(lost_machines=0 if is_last else lost))
-        for move in (*self._deposed(MACHINE, state, after), *(() if is_last else self._unanswered(API_SERVER, state, after))):
-            yield replace(move, name=REPLACE, after=replace(move.after, marks=frozenset([OUTAGE]))) if is_last else move
+        moves = [*self._deposed(MACHINE, state, after)]
+        if is_last:
+            for move in moves:
+                yield replace(move, name=REPLACE, after=replace(move.after, marks=frozenset([OUTAGE])))
+        else:
+            moves += self._unanswered(API_SERVER, state, after)
+            yield from moves
 
     def _restored(self, state: State) -> Move:
         """Return the loss of etcd's quorum, after which the backup is restored and all components restart."""
-        backup = next((each for each in state.delays if each.holder == BACKUP), None)
+        backup = next((delay for delay in state.delays if delay.holder == BACKUP), None)
         current = in_etcd(state.items)
-        old = [Item(each.text.replace(OUTDATED, LATEST)) for each in backup.items] if backup else current
-        changes = (*[(each, None) for each in current if each not in old], *[(None, each) for each in old if each not in current])
+        old = [Item(item.text.replace(OUTDATED, LATEST)) for item in backup.items] if backup else current
+        changes = (*[(item, None) for item in current if item not in old], *[(None, item) for item in old if item not in current])
         past = state.past._replace(former=(), is_restored=state.past.is_restored or bool(changes))
         effect = effect_of((), changes)
         move = self._steps.taken(Move(RESTORE, replace(state, delays=(), past=past), A_USER, effect, ended=backup, costs=FAULTS))
-        return replace(move, after=replace(move.after, marks=frozenset([OUTAGE, *([WRITES_LOST] if changes else [])])))
+        marks = [OUTAGE, WRITES_LOST] if changes else [OUTAGE]
+        return replace(move, after=replace(move.after, marks=frozenset(marks)))
 
 
 def loses_quorum(masters: int, lost: int, etcd: str) -> bool:
@@ -133,16 +151,22 @@ def loses_quorum(masters: int, lost: int, etcd: str) -> bool:
 
 
 def _changed_after(effect: Effect, number: int) -> set[str]:
-    return {each.request.key for each in effect.exchanges[number + 1 :] if each.has_changed}
+    """Return the keys of the objects that change after the request with this index."""
+    return {exchange.request.key for exchange in effect.exchanges[number + 1 :] if exchange.has_changed}
 
 
 def _inherited(fault: str, delay: Delay, process: str) -> Delay | None:
-    """Return what becomes of a delay when the leader of a kind loses its Lease."""
-    if delay.task.process != process or delay.holder != CURRENT:
-        return _reconnected(delay) if delay.task.process == process else delay
+    """Return what becomes of a delay when the leader of `process` loses its Lease, or None if it ends with that leader."""
+    if delay.task.process != process:
+        return delay
+    if delay.holder != CURRENT:
+        return _reconnected(delay)
     if fault == PAUSE:
         return delay._replace(holder=FORMER)
-    return delay._replace(holder=NETWORK, items=delay.items[:1]) if fault != CRASH and delay.is_in_flight else None
+    if fault != CRASH and delay.is_in_flight:
+        # The first request is already on the network. The others are never sent.
+        return delay._replace(holder=NETWORK, items=delay.items[:1])
+    return None
 
 
 def _reconnected(delay: Delay) -> Delay:
@@ -158,10 +182,10 @@ def takes_over() -> bool:
     has_acquired = False
     for identity in ("leader", "standby"):
         election = acquired(identity, 0)
-        answer = None
+        response = None
         try:
             while True:
-                locks, answer, _ = leases.serve(locks, cast(Any, election.send(answer).request))
+                locks, response, _ = leases.serve(locks, cast(Any, election.send(response).request))
         except StopIteration as end:
             has_acquired = end.value
         locks = leases.observe(locks, identity)

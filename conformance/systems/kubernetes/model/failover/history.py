@@ -1,4 +1,9 @@
-"""Records what a move has done that properties are about, and that the objects after it do not tell."""
+"""History variables of the failover model: facts about earlier steps that properties need.
+
+A property is checked on one state, and some cannot be decided from the objects alone. For example, too few healthy pods violate
+a disruption budget only if an eviction caused it. `record` inspects scalings, evictions and the garbage collector's writes, and
+notes such facts in the next state: permanently in `past`, or for that state only in `marks`.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.workloads import Wo
 from kubeproof.impl.controllers.pods import is_deleted, is_ready
 
 BUDGET_EXCEEDED, COLLECTED_AFTER_OWNER = "budget exceeded", "collected after its owner"
-"""Marks of states."""
+"""Marks of a state: the last step evicted a pod beyond its budget, or deleted a dependent that had outlived its owner."""
 
 
 def record(workload: Workload, move: Move) -> Move:
@@ -33,7 +38,7 @@ def _extend(past: Past, workload: Workload, move: Move, write: Exchange) -> Past
         return past._replace(sizes=(*past.sizes, write.request.value["body"]["spec"][workload.size_field]))
     assert write.before is not None
     is_owner_removed = write.before.collection == workload.resource.plural and write.served.after is None
-    if is_owner_removed and any(each.owner == write.before.uid for each in of(move.after.items, "pods")):
+    if is_owner_removed and any(pod.owner == write.before.uid for pod in of(move.after.items, "pods")):
         return past._replace(has_left_dependents=True)
     return past
 
@@ -49,5 +54,5 @@ def _mark(move: Move, write: Exchange) -> set[str]:
 
 def _lacks_healthy_pods(items: Items) -> bool:
     (budget,) = of(items, BUDGETS)
-    healthy = [each for each in of(items, "pods") if is_ready(each.value) and not is_deleted(each.value)]
+    healthy = [pod for pod in of(items, "pods") if is_ready(pod.value) and not is_deleted(pod.value)]
     return bool(len(healthy) < budget.value["spec"]["minAvailable"])

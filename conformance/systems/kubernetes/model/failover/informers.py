@@ -1,6 +1,8 @@
-"""Failover of a ReplicaSet with the informers, work queues and caches of each process, which see every event.
+"""A second, more literal model of a ReplicaSet during a failover, which serves to cross-check the main one.
 
-It is far slower than the model of system.py, for which it is the oracle. It runs with `every_order`, and with the bugs of caches.
+The model in `system` is fast because it abstracts from the memory of each process. This one keeps the informers, work queues
+and caches of every controller manager and scheduler, and delivers every watch event. It is far slower. Tests use it as the
+oracle of the fast model, and `kubeproof explore failover` uses it for the option `every_order` and for bugs in caches.
 """
 
 from __future__ import annotations
@@ -55,33 +57,37 @@ def model(
     every_order: bool,
     bugs: Sequence[str],
 ) -> Model:
-    """Build the model. `fault` happens to masters so many times; users delete pods, and change the number of replicas.
+    """Build the model. Control-plane nodes suffer `fault` up to `faults` times, while users delete pods and scale.
 
-    Programs may have to see up to `lag` changes of a kind; until they have, nothing more is written.
-    With `every_order` they see each change in a step of its own, else see lazy_delivery.py.
+    A component may lag by up to `lag` changes of a kind; further writes wait until it catches up. With `every_order`, it
+    observes each change in a separate step. Otherwise see `lazy_delivery`.
     """
     template = {"selector": {"matchLabels": LABELS}, "template": POD, "replicas": replicas}
-    setup = (ACCOUNT, *[new_node(f"node-{each}") for each in range(nodes)], new(REPLICA_SETS, "web", spec=template))
+    setup = (ACCOUNT, *[new_node(f"node-{number}") for number in range(nodes)], new(REPLICA_SETS, "web", spec=template))
     programs: dict[str, Program] = {LEASES: Leases(2, pauses=fault == "pause")}
-    on = Bugs(bugs)
-    controllers = (replica_set(on.of(ControllerBugs())),)
-    manager = Manager(lambda _: controllers, on.of(ClientBugs()), lag=lag, is_normalized=True)
-    scheduler = SchedulerProgram(on.of(SchedulerBugs()), lag=lag, choices=nodes, ticks=False, is_normalized=True, waits=False)
+    injected = Bugs(bugs)
+    controllers = (replica_set(injected.of(ControllerBugs())),)
+    manager = Manager(lambda _: controllers, injected.of(ClientBugs()), lag=lag, is_normalized=True)
+    scheduler = SchedulerProgram(
+        injected.of(SchedulerBugs()), lag=lag, choices=nodes, ticks=False, is_normalized=True, waits=False
+    )
     for master in range(masters):
-        for lock, (name, each) in enumerate({"manager": manager, "scheduler": scheduler}.items()):
-            program = each if every_order else LazyDelivery(each, without_old_status)
+        for lock, (name, component) in enumerate({"manager": manager, "scheduler": scheduler}.items()):
+            program = component if every_order else LazyDelivery(component, without_old_status)
             may_crash = fault in ("crash", "partition")
             programs[f"{name} {master}"] = Leading(program, f"{name} {master}", lock, may_crash=may_crash)
 
     def operations(view: View) -> Iterator[tuple[Event, Sent]]:
-        for pod in view.all("pods") if deletions else ():
-            yield Event("delete pod", costs="deletions"), send("DELETE", PODS.path(DEFAULT, pod["metadata"]["name"]))
-        for count in (replicas - 1, replicas + 1) if scalings else ():
-            yield Event("scale", costs="scalings"), send("PATCH", REPLICA_SET, {"spec": {"replicas": count}})
+        if deletions:
+            for pod in view.all("pods"):
+                yield Event("delete pod", costs="deletions"), send("DELETE", PODS.path(DEFAULT, pod["metadata"]["name"]))
+        if scalings:
+            for count in (replicas - 1, replicas + 1):
+                yield Event("scale", costs="scalings"), send("PATCH", REPLICA_SET, {"spec": {"replicas": count}})
 
     watches = {name: program.paths for name, program in programs.items()}
     server = Api(setup, watches, is_normalized=True, operations=operations)
-    budgets = {"crashes": 0, "pauses": 0, "deletions": deletions, "scalings": scalings, LATE: int(fault == "partition")}
+    budgets = {"crashes": 0, "pauses": 0, "deletions": deletions, "scalings": scalings, LATE: 1 if fault == "partition" else 0}
     budgets["pauses" if fault == "pause" else "crashes"] = faults if fault != "none" else 0
     system = Programs({API: server, **programs}, has_late_writes=fault == "partition")
     return Model(
@@ -135,7 +141,8 @@ def _recovery(server: Api, without: tuple[str, ...]) -> Recoverable:
 
 
 def _alike(masters: int) -> Symmetry:
-    """Masters are interchangeable, each with all its programs."""
+    """Return the symmetry of the control-plane nodes, which are interchangeable together with their components."""
+    # Components 0 and 1 are the API server and the Leases. Then each node has a manager and a scheduler.
     blocks = tuple([(2 + 2 * master, 3 + 2 * master) for master in range(masters)])
 
     def rename(value: Any, numbers: tuple[int, ...]) -> Any:
@@ -147,7 +154,7 @@ def _alike(masters: int) -> Symmetry:
 
 
 def _renamed(value: Any, numbers: tuple[int, ...], names: Mapping[str, str]) -> Any:
-    """A state or message with other masters. Only Leases and their requests name them."""
+    """Permute the control-plane nodes in a state or message. Only Leases and their requests name them."""
     if isinstance(value, Component):
         return Component(numbers[value])
     if isinstance(value, str):
@@ -155,6 +162,6 @@ def _renamed(value: Any, numbers: tuple[int, ...], names: Mapping[str, str]) -> 
     if isinstance(value, Managing | Scheduling | Stored | Sent):
         return value
     if isinstance(value, tuple):
-        parts = [_renamed(each, numbers, names) for each in value]
+        parts = [_renamed(part, numbers, names) for part in value]
         return type(value)(*parts) if hasattr(value, "_fields") else tuple(parts)
     return value

@@ -1,7 +1,11 @@
-"""Objects as items: each is decoded once, and equal ones are the same Python object.
+"""Interned, normalized API objects, of which the states of the failover model consist.
 
-An item has no generated name, uid, version or time, and none of the fields on which no component acts. Pods and nodes are
-identified by tokens such as `pod-0` and `node-1`, wherever they are mentioned, so that a state can be renamed (symmetry.py).
+An `Item` is decoded once, and equal items are the same Python object, so states are cheap to hash and compare. `stored`
+normalizes an object first. It replaces generated names, UIDs, versions and times by fixed values, and drops the fields on which
+no component acts. Otherwise equal situations would be different states.
+
+Pods and nodes are identified by *tokens* such as `pod-0` and `node-1` wherever they are mentioned. So symmetry reduction can
+rename them by text substitution (`symmetry`).
 """
 
 from __future__ import annotations
@@ -35,7 +39,7 @@ _KEPT_TIMES = {"CronJob": "lastScheduleTime", "PodDisruptionBudget": "disruptedP
 
 
 class Item:
-    """A JSON value, given by its text. `shape` is a digest of the text without the numbers of pods and nodes."""
+    """An interned JSON value, identified by its text. `shape` is a hash of the text without its tokens."""
 
     _all: ClassVar[dict[str, Item]] = {}
     text: str
@@ -47,7 +51,9 @@ class Item:
     def __new__(cls, text: str) -> Item:
         if text not in cls._all:
             item = cls._all[text] = super().__new__(cls)
-            item.text, item.value, item._renamed = text, json.loads(text), {}
+            item.text = text
+            item.value = json.loads(text)
+            item._renamed = {}
             item.tokens = tuple(dict.fromkeys(TOKEN.findall(text)))
             item.shape = crc32(TOKEN.sub("", text).encode())
         return cls._all[text]
@@ -60,19 +66,19 @@ class Item:
 
     @classmethod
     def of(cls, value: Object) -> Item:
-        """Return the item of a value as it is."""
+        """Return the item of a value, without normalizing it."""
         return cls(json.dumps(value, sort_keys=True))
 
     def renamed(self, renaming: Mapping[str, str]) -> Item:
-        """Return the item with other tokens. The renaming must have all of its own."""
-        new = tuple([renaming[each] for each in self.tokens])
+        """Return the item with its tokens replaced. The renaming must cover all of them."""
+        new = tuple([renaming[token] for token in self.tokens])
         if new not in self._renamed:
             self._renamed[new] = Item(TOKEN.sub(lambda found: renaming[found[0]], self.text))
         return self._renamed[new]
 
     @cached_property
     def outdated(self) -> Item:
-        """The object, or a request with its version, after somebody has changed the stored one."""
+        """This object, or this request with its resourceVersion, after the stored object has changed."""
         return Item(self.text.replace(LATEST, OUTDATED))
 
     @cached_property
@@ -112,7 +118,7 @@ Items = tuple[Item, ...]
 
 
 class Renaming(dict[str, str]):
-    """The new token for each old one. It never changes, and remembers each `item` that it has renamed."""
+    """An immutable map from old tokens to new ones. `item` applies it to an item, with memoization."""
 
     __hash__ = object.__hash__  # type: ignore[assignment]
 
@@ -139,11 +145,12 @@ def shared(value: Shared) -> Shared:
 
 
 def stored(value: Object, token: str) -> Item:
-    """Return the item of an object that the API server has stored. A pod gets this token."""
+    """Normalize an object that the API server has stored, and return its item. A pod gets this token."""
     kind = value["kind"]
     metadata = dict(value["metadata"])
     metadata.pop("managedFields", None)
-    if metadata.pop("generateName", None) and "hostname" not in value["spec"]:  # a StatefulSet gives both, and the name
+    # A StatefulSet's pod has a generateName too, but its name matters. It is recognized by its hostname.
+    if metadata.pop("generateName", None) and "hostname" not in value["spec"]:
         metadata["name"] = token
     if kind == "Deployment":
         metadata.pop("annotations", None)
@@ -185,7 +192,7 @@ def _status(kind: str, status: Object, is_owned: bool) -> Object:
         case "PersistentVolumeClaim":
             return only("phase")
         case "CronJob":
-            active = [{name: each[name] for name in each if name != "resourceVersion"} for each in status.get("active") or ()]
+            active = [{name: job[name] for name in job if name != "resourceVersion"} for job in status.get("active") or ()]
             return {"active": active} if active else {}
         case "PodDisruptionBudget":
             return only("observedGeneration", "currentHealthy", "desiredHealthy", "disruptionsAllowed")

@@ -1,4 +1,10 @@
-"""Moves as sentences. States rename pods and nodes at every step, so the names for people are carried along the path."""
+"""Describes the steps of a failover counterexample in English.
+
+Symmetry reduction renumbers pods and nodes at every step, and a state does not say which replica is leader. A reader needs
+stable names. So `_Narrator` walks along the path, follows the renamings, and counts the changes of leader. The result reads
+like "scheduler-0 is paused; its Lease expires, and scheduler-1 becomes leader". Each step also gets a machine-readable form
+(`transcript`).
+"""
 
 from __future__ import annotations
 
@@ -51,27 +57,27 @@ _COLLECTIONS = {name: f"{kind}s" for name, kind in _KINDS.items()} | {
 def narrate(
     moves: Callable[[State], list[Move]], masters: int, etcd: str, fault: str, path: Sequence[tuple[tuple[Local, ...], Action]]
 ) -> list[Narrated]:
-    """Word each step of a path."""
+    """Describe each step of a path."""
     narrator = _Narrator(masters, etcd, fault)
-    found = []
+    narrated = []
     for (state,), action in path:
         event = action.taken[0].cause
         assert isinstance(state, State)
         assert isinstance(event, Event)
         assert isinstance(event.argument, int)
-        found.append(narrator.told(state, moves(state)[event.argument]))
-    return found
+        narrated.append(narrator.told(state, moves(state)[event.argument]))
+    return narrated
 
 
 def describe(state: State) -> str:
     """Return how many pods there are in each phase."""
-    pods = [each.value for each in state.items if each.collection == "pods"]
-    phases = Counter(["Terminating" if is_deleted(each) else each["status"]["phase"] for each in pods])
+    pods = [item.value for item in state.items if item.collection == "pods"]
+    phases = Counter(["Terminating" if is_deleted(pod) else pod["status"]["phase"] for pod in pods])
     return "pods: " + (", ".join(f"{number} {phase}" for phase, number in sorted(phases.items())) or "none")
 
 
 class _Narrator:
-    """Knows the names of pods, nodes and leaders at a point of a path."""
+    """Tracks the display names of pods, nodes and leaders along a path."""
 
     def __init__(self, masters: int, etcd: str, fault: str) -> None:
         self._masters = masters
@@ -84,8 +90,8 @@ class _Narrator:
         self._transcript = Transcript(self._process, self._name)
 
     def told(self, state: State, move: Move) -> Narrated:
-        """Word a move, and go on to the state after it."""
-        for token in [token for each in state.items for token in each.tokens]:
+        """Describe a move, and advance the names to the state after it."""
+        for token in [token for item in state.items for token in item.tokens]:
             self._name(token)
         process = self._process(move.task, move.holder)
         actor, text = self._worded(state, move)
@@ -93,7 +99,7 @@ class _Narrator:
             text += f"; {self._missing(move.begun)}"
         if (idle := move.after.past.idle) and not state.past.idle:
             text += f"; no event requeues {_KINDS[idle.kind]} {idle.name}"
-        text += "".join([f"; then {_removed(each)}" for each in move.removals])
+        text += "".join([f"; then {_removed(removal)}" for removal in move.removals])
         actor = self._named(actor)
         text = self._named(text)
         step = self._transcript.start_step(state, move, process)
@@ -110,16 +116,18 @@ class _Narrator:
         return self._names[token]
 
     def _worded(self, state: State, move: Move) -> tuple[str, str]:
+        """Return the actor of a move, and its sentence."""
         assert move.effect is not None
         process = self._process(move.task, move.holder)
         subject = self._subject(move.task, move.holder)
         writes = [*map(_of_containers, move.effect.outside)] if move.task.kind == KUBELET else []
         writes += _writes(move.effect.exchanges)
-        did = sentence(subject, filter(None, writes))
+        action = sentence(subject, filter(None, writes))
         match move.name:
             case steps.BEGIN:
                 assert move.begun is not None
-                return process, f"{f'{did}, and' if any(writes) else subject} is about to {_intended(move.begun.items)}"
+                opening = f"{action}, and" if any(writes) else subject
+                return process, f"{opening} is about to {_intended(move.begun.items)}"
             case steps.ARRIVE if move.holder == NETWORK:
                 return "apiserver", sentence(f"a delayed request of {self._kind(move.task)}", filter(None, writes))
             case steps.ARRIVE:
@@ -143,15 +151,16 @@ class _Narrator:
                 return process, f"{process} fails to renew its Lease, and exits"
             case steps.DISCONNECT | steps.RECONNECT:
                 ((before, after),) = move.effect.outside
-                node, verb = (after or before).name, "loses" if after else "regains"  # type: ignore[union-attr]
+                node = (after or before).name  # type: ignore[union-attr]
+                verb = "loses" if after else "regains"
                 return f"kubelet-{node}", f"the kubelet on {node} {verb} its connection to the API servers"
             case faults.CRASH | faults.PAUSE | faults.PARTITION | faults.MACHINE | faults.REPLACE:
-                return process, (f"{did}; then " if any(writes) else "") + self._deposed(move)
+                return process, (f"{action}; then " if any(writes) else "") + self._deposed(move)
             case faults.API_SERVER | faults.ETCD_LEADER:
-                return self._unanswered(move, did if any(writes) else "", state)
+                return self._unanswered(move, action if any(writes) else "", state)
             case faults.RESTORE:
                 return "etcd", f"{self._quorum_lost(state)}; {_restored(move.effect.outside)}"
-        return process, did
+        return process, action
 
     def _quorum_lost(self, state: State) -> str:
         if self._fault != faults.MACHINE:
@@ -164,6 +173,7 @@ class _Narrator:
         return f"{machine} is lost with its member of etcd; with {left}, etcd loses its quorum"
 
     def _deposed(self, move: Move) -> str:
+        """Make the next replica leader, and describe why."""
         kind = move.task.process
         old = self._process(move.task, CURRENT)
         self._former[kind] = self._terms[kind]
@@ -179,7 +189,7 @@ class _Narrator:
         }[move.name]
         return f"{cause}; its Lease expires, and {'it restarts as' if new == old else f'{new} becomes'} leader"
 
-    def _unanswered(self, move: Move, did: str, state: State) -> tuple[str, str]:
+    def _unanswered(self, move: Move, action: str, state: State) -> tuple[str, str]:
         actor = "apiserver"
         cause = "an API server is lost, and its clients reconnect to one that may lag"
         if move.name == faults.ETCD_LEADER:
@@ -188,8 +198,12 @@ class _Narrator:
         elif move.after.past.lost_machines > state.past.lost_machines:
             member = " and its member of etcd" if self._etcd == faults.STACKED else ""
             cause = f"a control-plane node is lost with its API server{member}"
-        is_late = move.begun is not None and move.begun.is_in_flight
-        return actor, cause + (f"; meanwhile {did}" if did else "") + ("; that request is still in flight" if is_late else "")
+        clauses = [cause]
+        if action:
+            clauses.append(f"meanwhile {action}")
+        if move.begun is not None and move.begun.is_in_flight:
+            clauses.append("that request is still in flight")
+        return actor, "; ".join(clauses)
 
     def _missing(self, delay: Delay) -> str:
         if delay.holder == BACKUP:
@@ -206,13 +220,9 @@ class _Narrator:
 
     def _subject(self, task: Task, holder: str) -> str:
         process = self._process(task, holder)
-        return (
-            f"{self._kind(task)} in {process}"
-            if task.process == MANAGER
-            else process
-            if task.kind == SCHEDULER
-            else self._kind(task)
-        )
+        if task.process == MANAGER:
+            return f"{self._kind(task)} in {process}"
+        return process if task.kind == SCHEDULER else self._kind(task)
 
     def _kind(self, task: Task) -> str:
         if task.kind in COLLECTORS:
@@ -224,25 +234,24 @@ class _Narrator:
 
 def _writes(exchanges: Iterable[Exchange]) -> Iterator[Clause | None]:
     """Yield the writes that have changed an object, and those that have failed."""
-    for each in exchanges:
-        request = request_of(each.request)
-        code = each.served.code
-        before, after = (one.value if one else None for one in (each.before, each.served.after))
+    for exchange in exchanges:
+        request = request_of(exchange.request)
+        code = exchange.served.code
+        before, after = (item.value if item else None for item in (exchange.before, exchange.served.after))
         if code == NO_RESPONSE.code:
-            write = sentences.of_change(before, after) if each.has_changed else sentences.of_request(request)
+            write = sentences.of_change(before, after) if exchange.has_changed else sentences.of_request(request)
             assert write is not None
             detail = f"{write.detail} without getting a response".strip()
-            yield (
-                write._replace(detail=detail)
-                if each.has_changed
-                else write._replace(verb="try", object=f"to {write.verb} {write.object}", detail=detail)
-            )
+            if exchange.has_changed:
+                yield write._replace(detail=detail)
+            else:
+                yield write._replace(verb="try", object=f"to {write.verb} {write.object}", detail=detail)
         elif request.path.endswith(EVICTION_PATH):
             yield sentences.of_request(request)
-        elif each.has_changed:
+        elif exchange.has_changed:
             yield _of_change(before, after)
         elif code >= 400:
-            yield sentences.of_request(request, each.served.response())
+            yield sentences.of_request(request, exchange.served.response())
 
 
 def _of_change(before: Object | None, after: Object | None) -> Clause:
@@ -254,28 +263,36 @@ def _of_change(before: Object | None, after: Object | None) -> Clause:
 
 def _of_containers(change: Change) -> Clause | None:
     before, after = change
-    was, is_ = (each is not None and not each.value["status"] for each in change)
+    was_running, is_running = (item is not None and not item.value["status"] for item in change)
     containers = f"the containers of pod {(after or before).name}"  # type: ignore[union-attr]
-    if after is not None and after.value["status"].get("exitCode") == 0 and was:
+    if after is not None and after.value["status"].get("exitCode") == 0 and was_running:
         return Clause("observe", containers, "exit with code 0")
-    return None if was == is_ else Clause("start" if is_ else "stop", containers)
+    if was_running == is_running:
+        return None
+    return Clause("start" if is_running else "stop", containers)
 
 
 def _removed(effect: Effect) -> str:
-    node = next(each.node for each in effect.named[0])
+    node = next(item.node for item in effect.named[0])
     return sentence(f"the kubelet on {node}", filter(None, [*map(_of_containers, effect.outside), *_writes(effect.exchanges)]))
 
 
 def _intended(requests: Items) -> str:
-    writes = [each for each in map(sentences.of_request, map(request_of, requests)) if each]
-    texts = [f"{each.verb} {each.object} {each.detail}".strip() for each in writes]
+    writes = [write for write in map(sentences.of_request, map(request_of, requests)) if write]
+    texts = [f"{write.verb} {write.object} {write.detail}".strip() for write in writes]
     return sentences.listed(
         [text if texts.count(text) == 1 else f"{text} ({texts.count(text)} times)" for text in dict.fromkeys(texts)]
     )
 
 
 def _restored(changes: Iterable[Change]) -> str:
-    old, new = ({each.key: each.value for each in side if each} for side in zip(*changes, strict=True)) if changes else ({}, {})
+    old: dict[str, Object] = {}
+    new: dict[str, Object] = {}
+    for before, after in changes:
+        if before:
+            old[before.key] = before.value
+        if after:
+            new[after.key] = after.value
     undone = [_undone(old.get(key), new.get(key)) for key in old | new]
     effect = sentence("which", undone) if undone else "which has all writes"
     return f"an administrator restores the backup, {effect}; all components restart"
@@ -298,7 +315,7 @@ def _undone(current: Object | None, restored: Object | None) -> Clause:
 def _running_twice(state: State) -> str:
     """Return which pods have containers that run more than once, and where."""
     nodes: dict[str, list[str]] = {}
-    for each in running_containers(state.items):
-        nodes.setdefault(each.name, []).append(each.node)
-    twice = {name: places for name, places in nodes.items() if len(places) > 1}
-    return "; ".join(f"containers of pod {name} run on {' and on '.join(places)}" for name, places in twice.items())
+    for containers in running_containers(state.items):
+        nodes.setdefault(containers.name, []).append(containers.node)
+    twice = {name: hosts for name, hosts in nodes.items() if len(hosts) > 1}
+    return "; ".join(f"containers of pod {name} run on {' and on '.join(hosts)}" for name, hosts in twice.items())
