@@ -1,4 +1,8 @@
-"""The options of a Raft model: the cluster's size, features and budgets."""
+"""The options of the Raft model: the cluster's size, the features to enable, and the faults to inject.
+
+Scenario files and `kubeproof explore` set the fields of `Setup` by name. Most numbers are budgets, which keep the state space
+finite: with `crashes: 1`, at most one crash happens on any path. The package's docstring says which event each option enables.
+"""
 
 from __future__ import annotations
 
@@ -12,6 +16,7 @@ from kubeproof.impl.raft.bugs import KNOWN_BUGS, Bugs
 from kubeproof.impl.raft.types import NO_LIMIT, ConfState
 
 NO_WINDOW = 2**31 - 1
+"""A limit on in-flight appends that is never reached."""
 
 EXPLORED_APPLICATION_BUGS = (
     "vote_not_stored",
@@ -144,7 +149,7 @@ class Setup:
         return self.page_bytes or NO_LIMIT
 
     def budgets(self) -> dict[str, int | None]:
-        """The budgets of all events. Events of the network occur only if there is a budget for them."""
+        """Return the limit of each budget, or None for no limit. Network faults occur only if they are listed."""
         counted = ("proposals", "crashes", "heartbeats", "stops", "partitions", "transfers", "changes", "compactions")
         network = {"drops": None if self.lossy else self.drops, "duplicates": self.duplicates}
         client = {"reads": self.reads, "read_retries": self.read_retries} if self.has_client else {}
@@ -157,7 +162,7 @@ class Setup:
         }
 
     def is_among_last(self, member: int, count: int, among: tuple[int, ...]) -> bool:
-        """Whether a member is one of the last `count` of these."""
+        """Return whether a member is one of the last `count` of `among`."""
         return member in among[len(among) - count :] if count else False
 
     def may_campaign(self, member: int) -> bool:

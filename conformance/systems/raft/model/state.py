@@ -1,4 +1,8 @@
-"""The local state of a member between two events."""
+"""The state of one member of the Raft model between two steps: `Running`, `Panicked` or `Stopped`.
+
+These are immutable, hashable values, so that the explorer can recognise a state that it has visited. `process` restores a live
+node from one, and exports the next. The accessors of `Running` spare the invariants from knowing the node's internals.
+"""
 
 from __future__ import annotations
 
@@ -77,9 +81,14 @@ class Running(NamedTuple):
         first, *log = self.log
         compacted = f"..{first.index} " if first.index else ""
         text = f"{self.role.name} term {self.term} commit {self.commit} log [{compacted}{' '.join(map(_entry, log))}]"
-        slow = [f"{len(queue)} {what}" for queue, what in self._waiting() if queue]
-        voters = f" voters {self.config.voters}" if self.config.is_joint else ""
-        return f"{text}{voters}{', ' if slow else ''}{', '.join(slow)}{', cut off' if self.cut_off else ''}"
+        if self.config.is_joint:
+            text += f" voters {self.config.voters}"
+        for queue, what in self._waiting():
+            if queue:
+                text += f", {len(queue)} {what}"
+        if self.cut_off:
+            text += ", cut off"
+        return text
 
     def _waiting(self) -> tuple[tuple[tuple[object, ...], str], ...]:
         writes = self.writes if self.ready is None else (self.ready,)
@@ -102,7 +111,7 @@ class Stopped(NamedTuple):
 
 
 def conf_state_of(config: TrackerConfig) -> ConfState:
-    """A membership in the form that snapshots store."""
+    """Return a membership in the form that snapshots store."""
     return ConfState(
         voters=tuple(sorted(config.voters.incoming)),
         learners=tuple(sorted(config.learners or ())),

@@ -1,6 +1,8 @@
-"""Renaming of members in local states and messages, for symmetry reduction.
+"""Symmetry reduction for the Raft model: which members are interchangeable, and how to permute their ids.
 
-Values sorted by id are sorted again, so that renamed values are canonical.
+A state in which member 1 is leader behaves like the same state with members 1 and 2 swapped, so the explorer needs to visit
+only one of them. To recognise such pairs it calls `rename`, which replaces every id in a local state or message. Collections
+that are sorted by id are sorted again, so that the result is canonical.
 """
 
 from __future__ import annotations
@@ -33,9 +35,10 @@ PROPOSAL = b"p"
 
 
 def symmetry(setup: Setup) -> Symmetry | None:
-    """The members that differ only in their ids: they have the same possible events and the same faults."""
+    """Return the symmetry among the members that have the same possible events and faults, or None if it is disabled."""
     if not setup.symmetry:
         return None
+    # Each of these options singles out the last so many members, unless it covers them all.
     counts = (setup.learners + setup.spares, setup.fragile, setup.slow_writes, setup.slow_answers, setup.slow_applies)
     special = max([count for count in counts if count < setup.members], default=0)
     voters = setup.conf_state.voters
@@ -53,7 +56,7 @@ def rename(value: Any, ids: Ids) -> Any:
 
 
 def _id(member: int, ids: Ids) -> int:
-    """Ids that do not belong to a member, such as 0 or those of the storage threads, are unchanged."""
+    """Return a member's new id. Other ids, such as 0 or those of the storage threads, are unchanged."""
     return ids[member - 1] + 1 if 0 < member <= len(ids) else member
 
 
@@ -66,7 +69,7 @@ def _sorted(members: Ids, ids: Ids) -> Ids:
 
 
 def _keyed(items: tuple[tuple[int, Any], ...], ids: Ids) -> tuple[tuple[int, Any], ...]:
-    """Pairs of a member and a value, sorted by member."""
+    """Rename the members in (member, value) pairs, and sort the pairs again."""
     return tuple(sorted([(_id(member, ids), value) for member, value in items]))
 
 
@@ -140,7 +143,7 @@ def _storage(storage: StorageState, ids: Ids) -> StorageState:
     return StorageState(
         _hard_state(storage.hard_state, ids),
         _snapshot(storage.snapshot, ids),
-        tuple([_entry(each, ids) for each in storage.entries]),
+        tuple([_entry(entry, ids) for entry in storage.entries]),
     )
 
 
@@ -177,7 +180,7 @@ def _entry(entry: Entry, ids: Ids) -> Entry:
 def _change(change: ConfChange | ConfChangeV2, ids: Ids) -> ConfChange | ConfChangeV2:
     if isinstance(change, ConfChange):
         return change._replace(node_id=_id(change.node_id, ids))
-    return change._replace(changes=tuple([each._replace(node_id=_id(each.node_id, ids)) for each in change.changes]))
+    return change._replace(changes=tuple([single._replace(node_id=_id(single.node_id, ids)) for single in change.changes]))
 
 
 def _message(message: Message, ids: Ids) -> Message:

@@ -1,4 +1,9 @@
-"""What is known of a cluster of any Raft library, and of its nodes."""
+"""The state that the library-neutral Raft checkers (`paper/` and `facts/`) reconstruct from a trace.
+
+`Server` is what is known about one node, with the line numbers to cite in a violation. `PaperCluster` is what is known about
+the cluster. It also records which properties the trace has exercised, so that a trace without a restart, for example, is not
+said to satisfy durability.
+"""
 
 from __future__ import annotations
 
@@ -16,9 +21,9 @@ NOBODY = Membership((), ())
 
 
 class Server(Replica):
-    """A node. `commit` is what it has shown to know, which may be less than it knows.
+    """The state of one node. `commit` is the commit index that it has revealed, which may lag behind its real one.
 
-    Where a trace does not show whether the node has taken an append, `other_logs` has what its log may be besides `log`.
+    If the trace does not reveal whether the node has accepted an append, `other_logs` has the alternatives to `log`.
     """
 
     __slots__ = (
@@ -38,77 +43,77 @@ class Server(Replica):
         self.begin(log, 0)
 
     def begin(self, log: Log, commit: int) -> None:
-        """The node starts with this log."""
+        """Reset the volatile state for a start with this log."""
         super().begin(log, commit)
         self.other_logs: list[Log] = []
         self.term_line = self.commit_line = self.applied_line = 0
         # The membership before the last change, which may have decided the next commit index.
         self.former = NOBODY
-        # The indexes of snapshots from which the state machine may go on.
+        # The indexes of snapshots from which the state machine may resume.
         self.snapshots: list[int] = []
         # By candidate and term: its request, and whether its log was up to date when that arrived.
         self.requests: dict[tuple[str, int], tuple[int, int, Evidence, bool]] = {}
 
     def logs(self) -> list[Log]:
-        """All that the log may be, the most likely first."""
+        """Return every log that the node may have, the most likely first."""
         return [self.log, *self.other_logs]
 
     def settle(self, fits: Callable[[Log], bool]) -> bool:
         """Rule out the logs that do not fit an event. Returns False, and changes nothing, if none fits."""
-        fitting = [each for each in self.logs() if fits(each)]
+        fitting = [log for log in self.logs() if fits(log)]
         if fitting:
             self.log, *self.other_logs = fitting
         return bool(fitting)
 
     def membership(self) -> Membership:
-        """The membership that the node has shown last."""
+        """Return the membership that the node has reported last."""
         return Membership(self.voters, self.outgoing)
 
     def last_term(self) -> Evidence | None:
-        """Where the node's present term began."""
+        """Return the line on which the node's current term started, as evidence."""
         return Evidence(self.term_line, f"node {self.id} enters term {self.term}") if self.term_line else None
 
     def last_commit(self) -> Evidence | None:
-        """Where the node has shown its commit index."""
+        """Return the line that revealed the node's commit index, as evidence."""
         return Evidence(self.commit_line, f"node {self.id} has commit index {self.commit}") if self.commit_line else None
 
     def last_applied(self) -> Evidence | None:
-        """Where the node has shown what its state machine holds."""
+        """Return the line that revealed the node's applied index, as evidence."""
         what = f"the state machine of node {self.id} has the entries up to {self.applied}"
         return Evidence(self.applied_line, what) if self.applied_line else None
 
 
 def is_quorum(nodes: Container[str], members: Membership) -> bool:
-    """Whether the nodes are a majority of the members, of both halves of a joint membership."""
+    """Return whether the nodes are a majority of the voters, in both halves of a joint membership."""
     return (
         bool(members.voters or members.outgoing) and is_majority(members.voters, nodes) and is_majority(members.outgoing, nodes)
     )
 
 
 class PaperCluster(Ledger):
-    """The ledger, and the ids of the properties that the events so far could have violated."""
+    """The cluster's history. `checked` has the ids of the properties that the events so far could have violated."""
 
     def __init__(self) -> None:
         super().__init__()
         self.checked: set[str] = set()
-        # The terms in which somebody has campaigned.
+        # The terms in which some node has campaigned.
         self.campaigns: set[int] = set()
         # By the entry of a change: who has applied it first, and where.
         self.first_applied: dict[Log, Evidence] = {}
 
     def is_bootstrap(self, log: Log) -> bool:
-        """Whether the entries are among those with which all nodes of a new cluster begin, which no leader has written."""
+        """Return whether the log has only the entries with which all nodes of a new cluster start, which no leader wrote."""
         term = log.segment.term
         return term is None or (term <= 1 and term not in self.campaigns and term not in self.reigns)
 
     def judged(self) -> list[Property]:
-        """The properties that the events so far could have violated."""
+        """Return the properties that the events so far could have violated."""
         lacking = self.not_judged()
-        return [each for each in PROPERTIES if each.id not in lacking]
+        return [guarantee for guarantee in PROPERTIES if guarantee.id not in lacking]
 
     def not_judged(self) -> dict[str, str]:
-        """The other properties, each with what the trace lacks."""
-        return {each.id: lacking for each, lacking in _NEEDS.items() if each.id not in self.checked}
+        """Return the ids of the other properties, each with what the trace lacks to check it."""
+        return {guarantee.id: lacking for guarantee, lacking in _NEEDS.items() if guarantee.id not in self.checked}
 
 
 _NEEDS = {

@@ -1,6 +1,8 @@
-"""What a node must still have after a restart: what it has stored, and what a delivered response of it has promised.
+"""Checks durability in a Raft trace: tracks the term, vote and entries that a node must still have after a restart.
 
-Term, vote and entries are stored before a node responds (Raft paper, figure 2). A crash may undo all else.
+A node stores these before it responds (Raft paper, figure 2), and a crash may undo everything else. A trace may record a
+response when it is only queued, before the write is complete. So a sent response is kept as a `Promise`, and becomes binding
+when another node receives it. If a restart loses what was promised, the response must never arrive.
 """
 
 from __future__ import annotations
@@ -12,12 +14,12 @@ from kubeproof.conformance.systems.raft.trace.properties import DURABLE_STATE
 from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violation
 
 Key = tuple[str, str, int, bool]
-"""Messages of one sender that promise the same, apart from their index: the type, receiver, term, and whether they reject."""
+"""Groups one sender's messages that promise the same apart from their index: (type, receiver, term, reject)."""
 
 
 @dataclass(slots=True)
 class Promise:
-    """The messages of a key: the highest index among them and its line, and the vote and the entries that they promise."""
+    """What the messages with one `Key` promise: a vote and a log. `index` and `line` are from the one with the highest index."""
 
     index: int
     line: int
@@ -27,7 +29,7 @@ class Promise:
 
 @dataclass(slots=True)
 class PastPromise:
-    """The messages of a key from before a restart, which has kept the promises up to the index `kept`, or none if that is -1."""
+    """A promise from before the restart on line `restart`. It survived up to the index `kept`, or not at all if that is -1."""
 
     index: int
     line: int
@@ -36,7 +38,7 @@ class PastPromise:
 
 
 class Durable:
-    """One node's."""
+    """What one node is known to have stored, and what its messages have promised."""
 
     __slots__ = ("log", "log_line", "node", "past", "promises", "term", "term_shown", "vote", "vote_shown")
 
@@ -51,30 +53,30 @@ class Durable:
         self.promises: dict[Key, Promise] = {}
         self.past: dict[Key, PastPromise] = {}
 
-    def keep_vote(self, term: int, vote: str, *shown: Evidence) -> None:
-        """The term is stored, and the vote unless that is empty."""
+    def keep_vote(self, term: int, vote: str, *evidence: Evidence) -> None:
+        """Record that the term is stored, and also the vote unless it is empty."""
         if term > self.term:
             self.term = term
             self.vote = ""
-            self.term_shown = shown
+            self.term_shown = evidence
         if vote and term == self.term and not self.vote:
             self.vote = vote
-            self.vote_shown = shown
+            self.vote_shown = evidence
 
     def keep_log(self, log: Log, line: int) -> None:
-        """The entries are stored."""
+        """Record that the entries are stored."""
         if log.last > self.log.last:
             self.log = log
             self.log_line = line
 
     def replace(self, log: Log) -> None:
-        """A leader replaces entries, so that only those of `log` have to survive."""
+        """Record that a leader replaces entries, so that only those shared with `log` have to survive."""
         self.log = self.log.at(common_prefix(self.log, log))
         for promise in self.promises.values():
             promise.log = promise.log.at(common_prefix(promise.log, log))
 
     def require_vote(self, term: int, vote: str) -> None:
-        """The node restarts with this term and vote."""
+        """Raise a Violation if a restart with this term and vote has lost the stored ones."""
         if term < self.term:
             reason = f"it has lost its term {self.term} in a restart"
             raise Violation(DURABLE_STATE, self.node, reason, evidence=self.term_shown)
@@ -83,17 +85,18 @@ class Durable:
             raise Violation(DURABLE_STATE, self.node, reason, evidence=self.vote_shown)
 
     def lost_entries(self, kept: int) -> Violation:
-        """The violation of a restart that has only the first `kept` of the stored entries."""
+        """Return the violation for a restart that has only the first `kept` of the stored entries."""
         lost = f"entry {kept + 1}" if kept + 1 == self.log.last else f"the entries {kept + 1} to {self.log.last}"
-        shown = Evidence(self.log_line, f"node {self.node} has stored the entries up to {self.log.last}")
-        return Violation(DURABLE_STATE, self.node, f"it has lost {lost} in a restart", evidence=(shown,))
+        evidence = Evidence(self.log_line, f"node {self.node} has stored the entries up to {self.log.last}")
+        return Violation(DURABLE_STATE, self.node, f"it has lost {lost} in a restart", evidence=(evidence,))
 
     def restart(self, term: int, vote: str, logs: list[Log], line: int) -> None:
-        """The node has read this from its storage, with one of the logs. Responses that promise more must never arrive."""
+        """Record what the node has read from its storage, with one of `logs`. Responses that promised more must never arrive."""
         for key, promise in self.promises.items():
-            shared = max(common_prefix(promise.log, each) for each in logs)
+            shared = max(common_prefix(promise.log, log) for log in logs)
             kept = promise.index if shared == promise.log.last else shared
-            if term < key[2] or (term == key[2] and promise.vote not in ("", vote)):
+            promised_term = key[2]
+            if term < promised_term or (term == promised_term and promise.vote not in ("", vote)):
                 kept = -1
             earlier = self.past.get(key)
             if earlier is None:
@@ -102,9 +105,9 @@ class Durable:
                 self.past[key] = PastPromise(max(promise.index, earlier.index), promise.line, max(kept, earlier.kept), line)
         self.promises = {}
         self.keep_vote(term, vote, Evidence(line, f"node {self.node} starts in term {term} {with_vote(vote)}"))
-        self.keep_log(logs[0].at(min(common_prefix(logs[0], each) for each in logs)), line)
+        self.keep_log(logs[0].at(min(common_prefix(logs[0], log) for log in logs)), line)
 
 
 def with_vote(vote: str) -> str:
-    """A stored vote for people."""
+    """Describe a stored vote as part of a sentence."""
     return f"with its vote for node {vote}" if vote else "without a vote"

@@ -1,6 +1,10 @@
-"""What the paper demands of the messages between nodes, whatever else a library puts into them.
+"""Checks the messages in a Raft trace against the paper's rules, and ignores whatever else a library puts into them.
 
-A thread may send a message after its node has moved on, so a message is judged by its own term.
+For example, a vote is granted only to an up-to-date candidate that requested it, and an acknowledgement covers only entries
+that match the leader's. Received votes and acknowledgements are recorded, so that quorums can be counted. The checkers of Runs
+(`runs`) and of `raft-facts` both call `send` and `receive`.
+
+A thread may send a message after its node has entered a later term, so each message is checked against its own term.
 """
 
 from __future__ import annotations
@@ -26,7 +30,7 @@ JUDGED = FROM_LEADER | RESPONSES | {"MsgVote"}
 
 
 def send(cluster: PaperCluster, node: Server, message: Message) -> None:
-    """A message of a judged type is sent, or queued to be sent."""
+    """Check a message that is sent or queued, and record what it promises. Its type must be in `JUDGED`."""
     kind = message.type
     vote = ""
     log = cluster.empty
@@ -56,17 +60,18 @@ def require_leader(cluster: PaperCluster, node: Server, message: Message) -> Non
 
 
 def _request_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
+    """Check that a candidate does not claim a more up-to-date log than it has."""
     cluster.campaigns.add(message.term)
     if message.term != node.term or node.role != "StateCandidate":
         return
-    told = message.log_term, message.index
+    claimed = message.log_term, message.index
     if node.settle(lambda log: log.last == message.index and log.last_term() in (None, message.log_term)):
         node.log.segment.learn_term(message.index, message.log_term)
-    elif all(told > (log.last_term() or 0, log.last) for log in node.logs()):
+    elif all(claimed > (log.last_term() or 0, log.last) for log in node.logs()):
         reason = "it requests votes with a last entry that it does not have"
-        own = f"{node.log.last_term()}/{node.log.last}"
-        seen = f"{message.log_term}/{message.index}"
-        raise Violation(VOTE_UP_TO_DATE, node.id, reason, "message.log_term/index", own, seen)
+        expected = f"{node.log.last_term()}/{node.log.last}"
+        got = f"{message.log_term}/{message.index}"
+        raise Violation(VOTE_UP_TO_DATE, node.id, reason, "message.log_term/index", expected, got)
 
 
 def _grant_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
@@ -78,14 +83,14 @@ def _grant_vote(cluster: PaperCluster, node: Server, message: Message) -> None:
     if request is None:
         reason = f"it grants node {message.to} a vote in term {message.term} without having received its request"
         raise Violation(MESSAGE_ORIGIN, node.id, reason)
-    last_term, last_index, asked, was_up_to_date = request
+    last_term, last_index, evidence, was_up_to_date = request
     cluster.checked.add(VOTE_UP_TO_DATE.id)
     if not was_up_to_date and not node.settle(lambda log: safety.is_up_to_date(last_term, last_index, log)):
-        raise safety.behind(node, last_term, last_index, asked)
+        raise safety.behind(node, last_term, last_index, evidence)
 
 
 def _acknowledge(cluster: PaperCluster, node: Server, message: Message) -> Log:
-    """An acknowledgement says that the log up to its index is the leader's. Returns the entries that it promises."""
+    """Check that the node's log matches the leader's up to the acknowledged index. Return the entries that it promises."""
     index = message.index
     term = message.term
     reign = cluster.reigns.get(term)
@@ -110,16 +115,17 @@ def _acknowledge(cluster: PaperCluster, node: Server, message: Message) -> Log:
 
 
 def was_sent(sender: Server, message: Message) -> bool:
-    """Whether the node has sent a message of this type to this receiver in this term, which acknowledges as much."""
+    """Return whether the sender has sent a message of this type, receiver and term that acknowledges at least as much."""
     key = (message.type, message.to, message.term, message.reject)
     index = _acknowledged(message)
     return any(
-        each is not None and index <= each.index for each in (sender.durable.promises.get(key), sender.durable.past.get(key))
+        promise is not None and index <= promise.index
+        for promise in (sender.durable.promises.get(key), sender.durable.past.get(key))
     )
 
 
 def never_sent(node: Server, message: Message) -> Violation:
-    """The violation of a message that is received although it was not sent."""
+    """Return the violation for a message that is received although it was not sent."""
     return Violation(MESSAGE_ORIGIN, node.id, f"it receives a {message.type} that node {message.from_} has not sent")
 
 
@@ -128,24 +134,25 @@ def _acknowledged(message: Message) -> int:
 
 
 def receive(cluster: PaperCluster, node: Server, sender: Server, message: Message) -> None:
-    """A message of a judged type arrives that was sent."""
+    """Check and record the arrival of a message. It must have been sent, and its type must be in `JUDGED`."""
     cluster.checked.add(MESSAGE_ORIGIN.id)
     if message.to != node.id:
         raise Violation(MESSAGE_ORIGIN, node.id, f"it receives a message for node {message.to}")
     if message.type == "MsgVote":
-        asked = Evidence(cluster.line, f"node {node.id} receives the request of node {sender.id}")
+        request_evidence = Evidence(cluster.line, f"node {node.id} receives the request of node {sender.id}")
         is_up_to_date = any(safety.is_up_to_date(message.log_term, message.index, log) for log in node.logs())
         earlier = node.requests.get((sender.id, message.term))
+        # A repeated request does not replace one that was up to date when it arrived.
         if earlier is None or not earlier[3]:
-            node.requests[sender.id, message.term] = message.log_term, message.index, asked, is_up_to_date
+            node.requests[sender.id, message.term] = message.log_term, message.index, request_evidence, is_up_to_date
     if message.type not in RESPONSES:
         return
     _bind(cluster, sender, message)
     if message.reject:
         return
     if message.type == "MsgVoteResp":
-        shown = Evidence(cluster.line, f"node {node.id} receives the vote of node {sender.id} in term {message.term}")
-        safety.count_vote(cluster, message.term, sender.id, node.id, shown)
+        vote_evidence = Evidence(cluster.line, f"node {node.id} receives the vote of node {sender.id} in term {message.term}")
+        safety.count_vote(cluster, message.term, sender.id, node.id, vote_evidence)
         if message.term == node.term:
             node.votes.setdefault(sender.id, cluster.line)
     elif message.term == node.term and message.index > node.matched.get(sender.id, (0, 0))[0]:
@@ -153,7 +160,7 @@ def receive(cluster: PaperCluster, node: Server, sender: Server, message: Messag
 
 
 def _bind(cluster: PaperCluster, sender: Server, response: Message) -> None:
-    """A response that arrives proves that what it promises was stored."""
+    """Hold the sender to what a delivered response promises: that must have been stored, and survived any restart."""
     durable = sender.durable
     term = response.term
     index = _acknowledged(response)
@@ -179,6 +186,8 @@ def _bind(cluster: PaperCluster, sender: Server, response: Message) -> None:
 def _sent(sender: Server, response: Message, line: int, index: int) -> Evidence:
     if response.reject:
         what = f"rejects a request of node {response.to}"
+    elif response.type == "MsgVoteResp":
+        what = f"votes for node {response.to}"
     else:
-        what = f"votes for node {response.to}" if response.type == "MsgVoteResp" else f"acknowledges the entries up to {index}"
+        what = f"acknowledges the entries up to {index}"
     return Evidence(line, f"node {sender.id} {what} in term {response.term}")

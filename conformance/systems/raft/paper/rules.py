@@ -1,4 +1,9 @@
-"""The steps of a node that Runs and facts show alike: it enters a term, votes, leads, commits and applies."""
+"""The Raft paper's rules for a node's state changes: entering a term, voting, becoming leader, committing and applying.
+
+The checkers of Runs (`runs`) and of `raft-facts` learn of these changes from different events, and then both call these
+functions. They raise a `Violation` if the change is not allowed. Otherwise they update the node, and note in `cluster.checked`
+which properties the trace has exercised.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,7 @@ from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violati
 
 
 def enter_term(cluster: PaperCluster, node: Server, term: int) -> None:
-    """A term may rise by any amount. That ends a campaign or a leadership."""
+    """Move the node to a term, which may be higher by any amount. A new term ends its campaign or leadership."""
     if term != node.term:
         safety.require_term_not_older(node, term, node.last_term())
         node.become("StateFollower", term)
@@ -30,24 +35,26 @@ def enter_term(cluster: PaperCluster, node: Server, term: int) -> None:
 
 
 def vote(cluster: PaperCluster, node: Server, candidate: str) -> None:
-    """The node's vote in its term is this one; it is empty if there is none."""
+    """Check and record the node's vote in its current term. `candidate` is empty if it has none."""
     safety.require_no_other_vote(node, candidate)
     if candidate != node.vote:
-        node.vote, node.vote_line = candidate, cluster.line
+        node.vote = candidate
+        node.vote_line = cluster.line
         cluster.campaigns.add(node.term)
         cluster.checked.update((ONE_VOTE_PER_TERM.id, NO_PANIC.id))
 
 
 def has_led(cluster: PaperCluster, node: Server, term: int) -> bool:
-    """Whether the node was elected in a term. It may go on leading it after a restart, as in openraft."""
+    """Return whether the node was elected in a term. It may resume as that term's leader after a restart, as in openraft."""
     reign = cluster.reigns.get(term)
     return reign is not None and reign.leader == node.id
 
 
 def lead(cluster: PaperCluster, node: Server) -> None:
-    """The node, whose votes suffice, leads its term."""
+    """Make the node leader of its term. The caller has checked its votes."""
     if has_led(cluster, node, node.term):
-        node.role, cluster.reigns[node.term].log = "StateLeader", node.log
+        node.role = "StateLeader"
+        cluster.reigns[node.term].log = node.log
     else:
         matched = node.matched
         safety.begin_reign(cluster, node)
@@ -63,40 +70,42 @@ def require_commit_not_lower(node: Server, index: int) -> None:
 
 
 def commit(cluster: PaperCluster, node: Server, index: int, term: int) -> None:
-    """The node knows that its entries up to a higher index are committed, in `term` at the latest."""
+    """Raise the node's commit index. The entries were committed in `term` at the latest."""
     committed = cluster.committed
     if index > committed.last or node.log.segment is not committed.segment:
         cluster.commit(node, index, term)
         if cluster.reigns:
             cluster.checked.add(LEADER_COMPLETENESS.id)
         cluster.checked.add(STATE_MACHINE_SAFETY.id)
-    node.commit, node.commit_line, node.former = index, cluster.line, NOBODY
+    node.commit = index
+    node.commit_line = cluster.line
+    node.former = NOBODY
 
 
 def second_change(cluster: PaperCluster, node: Server, pending: int, since: Evidence | None = None) -> Violation:
-    """The violation of a leader that appends a membership change before the one at `pending` is committed (Raft thesis, 4.1)."""
+    """Return the violation for a membership change appended before the one at `pending` is committed (Raft thesis, 4.1)."""
     reason = f"it appends a membership change while that of entry {pending} is not committed"
     return Violation(ONE_CHANGE_AT_A_TIME, node.id, reason, evidence=(since, cluster.last_committed()))
 
 
 def require_next(node: Server, index: int) -> None:
-    """An entry is applied once and in order. Those without a command may be passed over, and a snapshot stands for its own."""
+    """Require that entries are applied once and in order. Those without a command, or in a snapshot, may be skipped."""
     applied = node.applied
     if applied is None:
         return
-    after = {applied, *node.snapshots}
-    before = max((each for each in after if each < index), default=None)
+    resume_points = {applied, *node.snapshots}
+    before = max((point for point in resume_points if point < index), default=None)
     if before is None:
         reason = f"it applies entry {index} to a state machine that has it already"
         raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_applied(),))
     if command := _last_command(node.log, before, index - 1):
         reason = f"it applies entry {index}, but has not applied entry {command}"
         raise Violation(STATE_MACHINE_SAFETY, node.id, reason, evidence=(node.last_applied(),))
-    node.snapshots = [each for each in node.snapshots if each > index]
+    node.snapshots = [snapshot for snapshot in node.snapshots if snapshot > index]
 
 
 def _last_command(log: Log, after: int, through: int) -> int:
-    """The index of the last entry in a range that is known to be meant for the state machine; 0 if there is none."""
+    """Return the index of the last entry in a range that is known to be meant for the state machine, or 0."""
     for index in range(through, after, -1):
         log = log.at(index)
         if log.segment.term is None:  # from before the trace

@@ -1,4 +1,11 @@
-"""What follows from the messages of a Run: the logs that a node may have, the quorums of a leader, and what is committed."""
+"""Infers from the messages of a Raft trace which log each node has, who is elected, and what is committed.
+
+These are the helpers of `runs`, the checker for Runs of any library. A follower may accept a leader's append immediately, later
+or never, and the trace does not say which. So a delivered append is only an "offer": the node gets a set of possible logs,
+which later events narrow down. It is a violation if none fits.
+
+A leader's entry is "announced" when the trace has its `replicate` or `change_conf` event, which precedes the append itself.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +36,9 @@ _LONGEST_BOOTSTRAP = 10_000
 
 
 class RunServer(Server):
-    """A node of a Run. `taken` has the longest logs that it may have had since its start, of which a crash leaves a part."""
+    """The state of one node. `taken` has the longest logs that it may have had since its start; a crash leaves a prefix of
+    one.
+    """
 
     __slots__ = ("has_loaded", "has_unshown_outgoing", "heard_commit", "heard_term", "offers", "starting", "taken")
 
@@ -41,32 +50,35 @@ class RunServer(Server):
         self.taken = [log]
 
     def begin(self, log: Log, commit: int) -> None:
-        """The node starts with this log."""
+        """Reset the volatile state for a start with this log."""
         super().begin(log, commit)
-        # The logs that leaders have sent, after their terms. The node may take them later than its next event.
+        # The logs that leaders have sent, each paired with its term. The node may accept them later than its next event.
         self.offers: list[tuple[int, Log]] = []
 
     def open_offers(self) -> list[Log]:
-        """The logs that the node may yet take, the latest first."""
+        """Drop the obsolete offers, and return the logs that the node may still accept, the latest first."""
         self.offers = [
             (term, log)
             for term, log in self.offers
-            if term >= self.term and not all(each.has_prefix(log) for each in self.logs())
+            if term >= self.term and not all(possible.has_prefix(log) for possible in self.logs())
         ]
         return [log for _, log in reversed(self.offers)]
 
     def settle(self, fits: Callable[[Log], bool]) -> bool:
-        """Rule out the logs that do not fit an event, which may show that the node has taken an offer by now."""
+        """Rule out the logs that do not fit an event. If none fits, the node may have accepted an offer by now."""
         if super().settle(fits):
             return True
-        if taken := [each for each in self.open_offers() if fits(each)]:
+        if taken := [offered for offered in self.open_offers() if fits(offered)]:
             self.log, *self.other_logs = taken
         return bool(taken)
 
     def note_taken(self, log: Log) -> None:
-        """The node may have had this log."""
-        if not any(each.has_prefix(log) for each in reversed(self.taken)):
-            self.taken = [*(each for each in self.taken if not log.has_prefix(each) and each.has_prefix(self.durable.log)), log]
+        """Record that the node may have had this log."""
+        if not any(earlier.has_prefix(log) for earlier in reversed(self.taken)):
+            self.taken = [
+                *(earlier for earlier in self.taken if not log.has_prefix(earlier) and earlier.has_prefix(self.durable.log)),
+                log,
+            ]
 
 
 class RunCluster(PaperCluster):
@@ -88,23 +100,25 @@ class RunCluster(PaperCluster):
 
 
 def switch(cluster: RunCluster, node: RunServer, args: ApplyConfChangeArgs) -> None:
-    """The node takes another membership: when it appends a change (Raft thesis, section 4.1), or when it applies it."""
+    """Check and set a node's new membership. Libraries switch on appending a change (Raft thesis, 4.1) or on applying it."""
     voters = tuple(sorted(args.voters))
     is_first = not node.voters or node.starting or cluster.is_bootstrap(node.log)
     if is_first:
         cluster.first_members.update(voters)
     else:
         added = set(voters) - {*node.voters, *cluster.first_members}
-        if unexplained := sorted((added | set(node.voters) - set(voters)) - cluster.changed_members):
+        removed = set(node.voters) - set(voters)
+        if unexplained := sorted((added | removed) - cluster.changed_members):
             reason = f"it takes the voters {shown(voters)}, but no change adds or removes node {unexplained[0]}"
             raise Violation(CONFIG_CHANGE, node.id, reason)
     node.former = node.membership()
-    node.voters, node.outgoing = voters, tuple(sorted(args.voters_outgoing or ()))
+    node.voters = voters
+    node.outgoing = tuple(sorted(args.voters_outgoing or ()))
     node.has_unshown_outgoing = args.voters_outgoing is None
 
 
 def _has_quorum(node: RunServer, nodes: Container[str]) -> bool:
-    """Whether the nodes are a quorum of the membership that is shown, or of that of the last change in the log."""
+    """Return whether the nodes are a quorum of the reported membership, or of that after the last change in the log."""
     if is_quorum(nodes, node.membership()):
         return True
     latest = node.membership()
@@ -117,7 +131,7 @@ def _has_quorum(node: RunServer, nodes: Container[str]) -> bool:
 
 
 def win(cluster: RunCluster, node: RunServer) -> None:
-    """A node becomes leader. Its own vote needs no message."""
+    """Check that a new leader has a quorum of votes. Its own vote needs no message."""
     safety.require_no_other_leader(cluster, node, node.term)
     if not rules.has_led(cluster, node, node.term):
         cluster.checked.add(ELECTION_QUORUM.id)
@@ -126,6 +140,7 @@ def win(cluster: RunCluster, node: RunServer) -> None:
         if not _has_quorum(node, voters):
             votes = [Evidence(line, f"node {node.id} receives the vote of node {voter}") for voter, line in node.votes.items()]
             raise safety.too_few_votes(node, node.membership(), tuple(sorted(voters)), votes)
+        # If its own vote was decisive, that must survive a restart.
         if len(voters) > 1 and not _has_quorum(node, voters - {node.id}):
             own = Evidence(node.vote_line, f"node {node.id} votes for itself in term {node.term}")
             node.durable.keep_vote(node.term, node.id, own, Evidence(cluster.line, f"node {node.id} is elected with that vote"))
@@ -134,7 +149,7 @@ def win(cluster: RunCluster, node: RunServer) -> None:
 
 
 def with_announced(node: RunServer) -> Log:
-    """The log of a leader that stops while it appends what it has announced."""
+    """Return the log that a leader may have if it stops while appending what it has announced."""
     log = node.log
     for _ in (*node.announced, *node.announced_changes):
         log = log.append(node.term)
@@ -142,7 +157,7 @@ def with_announced(node: RunServer) -> Log:
 
 
 def append_announced(cluster: RunCluster, node: RunServer, last: int | None) -> None:
-    """The leader's log has grown by what it has announced, up to `last` if an event shows that."""
+    """Append the entries that the leader has announced, up to `last` if an event reveals its last index."""
     announced = len(node.announced) + len(node.announced_changes)
     if announced or last not in (None, node.log.last):
         replication.append_announced(cluster, node, node.log.last + announced if last is None else last)
@@ -150,7 +165,7 @@ def append_announced(cluster: RunCluster, node: RunServer, last: int | None) -> 
 
 
 def send_as_leader(cluster: RunCluster, node: RunServer, message: Message) -> None:
-    """A leader sends entries of its log, and only a commit index or a snapshot that is committed."""
+    """Check that a leader sends only entries of its log, and only a commit index or snapshot that is committed."""
     last = replication.last_index(message)
     if message.type == "MsgApp":
         if last > node.log.last and node.role == "StateLeader" and message.term == node.term:
@@ -160,16 +175,16 @@ def send_as_leader(cluster: RunCluster, node: RunServer, message: Message) -> No
             raise Violation(LOG_MATCHING, node.id, f"it sends entries behind index {message.index} that are not those of its log")
         log.at(message.index).segment.learn_term(message.index, message.log_term)
         replication.require_own_entries(node, log, message)
-    told = message.commit if message.snapshot is None else message.snapshot.index
+    claimed_commit = message.commit if message.snapshot is None else message.snapshot.index
     if message.term == node.term:
-        know_commit(cluster, node, told)
-    elif told > cluster.committed.last:
-        reason = f"it tells node {message.to} that entry {told} is committed, which it is not"
+        know_commit(cluster, node, claimed_commit)
+    elif claimed_commit > cluster.committed.last:
+        reason = f"it tells node {message.to} that entry {claimed_commit} is committed, which it is not"
         raise Violation(COMMIT_QUORUM, node.id, reason, evidence=(cluster.last_committed(),))
 
 
 def _source(cluster: RunCluster, sender: RunServer, append: Message) -> Log | None:
-    """The log up to the end of an append. The threads of a deposed leader may read it from what its log has become since."""
+    """Return the sender's log up to the end of an append. A deposed leader's threads may read from its newer log."""
     last = replication.last_index(append)
     for log in (cluster.leader_log(append.term), *sender.logs(), *sender.taken):
         if last > log.last or log.at(append.index).last_term() not in (None, append.log_term):
@@ -183,7 +198,7 @@ def _source(cluster: RunCluster, sender: RunServer, append: Message) -> Log | No
 
 
 def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Message) -> None:
-    """A leader's message arrives. The node may take it now, later, or never."""
+    """Add the log that a leader's append or snapshot would produce to the receiver's possible logs."""
     logs = list(dict.fromkeys((*node.open_offers(), *node.logs())))
     if message.snapshot is not None:
         index = message.snapshot.index
@@ -193,14 +208,14 @@ def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Mess
         node.snapshots.append(index)
         node.heard_commit = max(node.heard_commit, index)
         sent = cluster.committed.at(index)
-        behind = logs
+        matching = logs
     elif message.type == "MsgApp" and (source := _source(cluster, sender, message) or _lost_source(cluster, message)):
         previous = source.at(message.index)
         sent = source
-        behind = [each for each in logs if each.has_prefix(previous)]
+        matching = [log for log in logs if log.has_prefix(previous)]
     else:
         return
-    changed_logs = [each for each in behind if not each.has_prefix(sent)]
+    changed_logs = [log for log in matching if not log.has_prefix(sent)]
     if not changed_logs:
         return
     if not all(map(sent.has_prefix, changed_logs)):
@@ -209,12 +224,13 @@ def offer(cluster: RunCluster, node: RunServer, sender: RunServer, message: Mess
         node.durable.replace(sent)
     node.note_taken(sent)
     node.offers.append((message.term, sent))
-    if node.role != "StateLeader":  # which steps down first
-        node.log, node.other_logs = sent, [each for each in logs if each != sent]
+    if node.role != "StateLeader":  # A leader has to step down first.
+        node.log = sent
+        node.other_logs = [log for log in logs if log != sent]
 
 
 def _lost_source(cluster: RunCluster, append: Message) -> Log | None:
-    """The log up to the end of an append whose entries the sender has lost in a restart since."""
+    """Return the log up to the end of an append whose entries the sender has since lost in a restart."""
     log = cluster.leader_log(append.term)
     if append.index > log.last or append.entry_count is not None:
         return None
@@ -225,9 +241,10 @@ def _lost_source(cluster: RunCluster, append: Message) -> Log | None:
 
 
 def show_last_index(cluster: RunCluster, node: RunServer, last: int) -> None:
-    """An event shows the length of the log: that of what was received, or of the entries of a bootstrap."""
+    """Check the last index that an event reports. It must result from received entries, or from a bootstrap."""
     if node.settle(lambda log: log.last == last):
         return
+    # Only an empty node that has heard from no other may bootstrap, and all do so with the same number of entries.
     if node.log.last or node.term > 1 or node.heard_term or cluster.bootstrap_length not in (0, last):
         broken = LEADER_APPEND_ONLY if node.role == "StateLeader" else LOG_MATCHING
         raise Violation(broken, node.id, "its log is not what the events before give", "state.last_index", node.log.last, last)
@@ -243,7 +260,7 @@ def show_last_index(cluster: RunCluster, node: RunServer, last: int) -> None:
 
 
 def know_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
-    """An event shows that the node takes its entries up to `index` for committed."""
+    """Check a commit index that an event reveals: the node has learnt it from a leader, or counted a quorum as leader."""
     if index <= node.commit:
         return
     cluster.checked.add(MONOTONE_COMMIT.id)
@@ -259,8 +276,8 @@ def know_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
 
 
 def recover_commit(cluster: RunCluster, node: RunServer, index: int) -> None:
-    """The node starts with a commit index, or a snapshot."""
-    if index > max(each.last for each in node.logs()):
+    """Check the commit index, or the index of the snapshot, with which a node starts."""
+    if index > max(log.last for log in node.logs()):
         raise Violation(DURABLE_STATE, node.id, f"it starts with commit index {index}, which is beyond its log")
     if index > cluster.committed.last and not cluster.is_bootstrap(node.log.at(min(index, node.log.last))):
         reason = f"it starts with commit index {index}, which no leader has reached"
@@ -277,7 +294,7 @@ def _learn(cluster: RunCluster, node: RunServer, index: int) -> None:
 
 
 def _count(cluster: RunCluster, node: RunServer, index: int) -> None:
-    """A leader commits what a quorum has acknowledged. Its own entries need no message, but are stored if they count."""
+    """Check that a quorum has acknowledged a leader's commit. Its own copy needs no message, but must be stored if decisive."""
     cluster.checked.add(COMMIT_QUORUM.id)
     others = {peer for peer, (matched, _) in node.matched.items() if matched >= index} - {node.id}
     holders = others | {node.id}

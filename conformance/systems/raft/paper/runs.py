@@ -1,7 +1,11 @@
-"""Judges a Run by the paper's rules.
+"""Checks a trace in the Run format against the rules of the Raft paper. `kubeproof check` uses it for libraries other than
+etcd's.
 
-A Run does not show what a follower does with a message. Where etcd's rules predict that, these keep every log that the paper
-allows until an event shows which one the node has, and judge a commit index when it is shown.
+`RunChecker` passes each event to its handler in `_HANDLERS`, which checks it and updates the reconstructed cluster.
+
+A Run does not record what a follower does with a message. The checker in `trace/` predicts that from etcd's behaviour. This one
+keeps every log that the paper allows until an event reveals which one the node has, and checks a commit index only when an
+event reports it.
 """
 
 from __future__ import annotations
@@ -46,19 +50,19 @@ class RunChecker:
 
     @property
     def assumptions(self) -> int:
-        """The number of facts that the source has left out so far."""
+        """How often so far the trace has omitted something that had to be assumed."""
         return self._cluster.assumptions
 
     def judged(self) -> list[Property]:
-        """The properties that the events so far could have violated."""
+        """Return the properties that the events so far could have violated."""
         return self._cluster.judged()
 
     def not_judged(self) -> dict[str, str]:
-        """The other properties, each with what the trace lacks."""
+        """Return the ids of the other properties, each with what the trace lacks to check it."""
         return self._cluster.not_judged()
 
     def take(self, line: int, event: events.Event) -> None:
-        """Judge the next event, which stands on `line`. Raises Violation or CannotBeJudged, and is of no more use then."""
+        """Check the next event, which is on `line`. After it raises Violation or CannotBeJudged, the checker is unusable."""
         self.events += 1
         cluster = self._cluster
         cluster.line = line
@@ -72,7 +76,8 @@ class RunChecker:
                 _start(cluster, event)
         except Violation as violation:
             is_starting = event.actor in cluster.nodes and cluster.nodes[event.actor].starting
-            violation.line, violation.event = line, self.events
+            violation.line = line
+            violation.event = self.events
             violation.happened = event_sentence(event, is_starting=is_starting)
             raise
 
@@ -83,11 +88,11 @@ class RunChecker:
 def _start(cluster: RunCluster, event: events.Start) -> None:
     if not event.actor:
         raise CannotBeJudged("actor: expected the id of a node, got none")
-    before = told(event.state, "commit", "start")
+    snapshot_index = told(event.state, "commit", "start")
     last = told(event.state, "last_index", "start")
     node = cluster.nodes.get(event.actor)
     if node is None:
-        node = cluster.nodes[event.actor] = RunServer(event.actor, _first_log(cluster, event.actor, before, last))
+        node = cluster.nodes[event.actor] = RunServer(event.actor, _first_log(cluster, event.actor, snapshot_index, last))
         logs = [node.log]
     else:
         cluster.checked.add(DURABLE_STATE.id)
@@ -96,37 +101,38 @@ def _start(cluster: RunCluster, event: events.Start) -> None:
     node.other_logs = logs[1:]
     node.starting = True
     if event.args is not None and event.args.applied is not None:
-        node.applied, node.applied_line = max(event.args.applied, before), cluster.line
-    run_steps.recover_commit(cluster, node, min(before, last))
+        node.applied = max(event.args.applied, snapshot_index)
+        node.applied_line = cluster.line
+    run_steps.recover_commit(cluster, node, min(snapshot_index, last))
 
 
-def _first_log(cluster: RunCluster, actor: str, before: int, last: int) -> Log:
-    """A snapshot, or the entries with which a library bootstraps all first members."""
-    snapshot = cluster.stored_before(actor, min(before, last))
-    if last <= before:
+def _first_log(cluster: RunCluster, actor: str, snapshot_index: int, last: int) -> Log:
+    """Return a node's first log: a snapshot, or the entries with which a library bootstraps all initial members."""
+    snapshot = cluster.stored_before(actor, min(snapshot_index, last))
+    if last <= snapshot_index:
         return snapshot
-    if before or cluster.bootstrap_length not in (0, last):
-        raise begun_before(actor, before, last)
+    if snapshot_index or cluster.bootstrap_length not in (0, last):
+        raise begun_before(actor, snapshot_index, last)
     cluster.assumptions += 1
     cluster.bootstrap_length = last
     return cluster.origin(last)
 
 
 def _surviving(node: RunServer, last: int) -> list[Log]:
-    """The logs of this length that a crash may have left."""
+    """Return the logs of this length that a crash may have left."""
     if node.announced or node.announced_changes:
         node.taken.append(run_steps.with_announced(node))
-    had = dict.fromkeys(each.at(last) for each in (*node.logs(), *reversed(node.taken)) if last <= each.last)
-    if not had:
+    prefixes = dict.fromkeys(log.at(last) for log in (*node.logs(), *reversed(node.taken)) if last <= log.last)
+    if not prefixes:
         raise Violation(LOG_MATCHING, node.id, "it restarts with entries that it has never received")
-    logs = [each for each in had if each.has_prefix(node.durable.log)]
+    logs = [log for log in prefixes if log.has_prefix(node.durable.log)]
     if not logs:
         raise node.durable.lost_entries(min(last, node.durable.log.last - 1))
     return logs
 
 
 def _load(cluster: RunCluster, node: RunServer, state: events.State | None) -> None:
-    """The stored term, vote and commit index are loaded, which ends the start."""
+    """Check the term, vote and commit index that a node loads from its storage, which completes its start."""
     term = told(state, "term", "become_follower")
     commit = told(state, "commit", "become_follower")
     assert state is not None
@@ -135,23 +141,28 @@ def _load(cluster: RunCluster, node: RunServer, state: events.State | None) -> N
         raise begun_before(node.id, node.commit, node.log.last)
     if state.vote is None:
         cluster.assumptions += 1
-        promised = (each.vote for key, each in durable.promises.items() if key[2] == term and each.vote)
+        promised = (promise.vote for key, promise in durable.promises.items() if key[2] == term and promise.vote)
         vote = durable.vote if term == durable.term and durable.vote else next(promised, "")
     else:
         vote = state.vote
     durable.require_vote(term, vote)
-    node.term, node.term_line, node.vote, node.vote_line = term, cluster.line, vote, cluster.line
+    node.term = term
+    node.vote = vote
+    node.term_line = node.vote_line = cluster.line
     run_steps.recover_commit(cluster, node, commit)
     durable.restart(term, vote, node.logs(), cluster.line)
-    node.starting, node.has_loaded, node.taken = False, True, node.logs()
+    node.starting = False
+    node.has_loaded = True
+    node.taken = node.logs()
 
 
-# ---- the state that an event shows
+# ---- the state that an event reports
 
 
 def _observe(cluster: RunCluster, node: RunServer, state: events.State | None, *, announces: bool = False) -> None:
-    """What an event shows of the state must be possible. The entries of one proposal are appended after all are announced."""
+    """Check that the state which an event reports is possible, and adopt it."""
     last = None if state is None else state.last_index
+    # The entries of one proposal are appended only after all of them have been announced.
     if node.role == "StateLeader" and not (announces and last == node.log.last):
         run_steps.append_announced(cluster, node, last)
     if state is None:
@@ -248,8 +259,8 @@ def _change_conf(cluster: RunCluster, node: RunServer, event: events.ChangeConf)
         cluster.checked.add(ONE_CHANGE_AT_A_TIME.id)
         if (pending := node.log.last_change()) > cluster.committed.last:
             raise rules.second_change(cluster, node, pending)
-    cluster.changed_members.update(each.node for each in event.args.changes)
-    node.announced_changes.append(tuple((each.type, each.node) for each in event.args.changes))
+    cluster.changed_members.update(change.node for change in event.args.changes)
+    node.announced_changes.append(tuple((change.type, change.node) for change in event.args.changes))
 
 
 def _apply_conf_change(cluster: RunCluster, node: RunServer, event: events.ApplyConfChange) -> None:
@@ -295,7 +306,8 @@ def _send(cluster: RunCluster, node: RunServer, event: events.Send) -> None:
 def _receive(cluster: RunCluster, node: RunServer, event: events.Receive) -> None:
     _observe(cluster, node, event.state)
     message = event.message
-    node.heard_term, node.heard_commit = max(node.heard_term, message.term), max(node.heard_commit, message.commit)
+    node.heard_term = max(node.heard_term, message.term)
+    node.heard_commit = max(node.heard_commit, message.commit)
     if message.type == "MsgReadIndexResp":
         node.heard_commit = max(node.heard_commit, message.index)
     if message.type not in messages.JUDGED:
@@ -306,7 +318,7 @@ def _receive(cluster: RunCluster, node: RunServer, event: events.Receive) -> Non
             f"message.from: node {node.id} receives a {message.type} from node {message.from_}, which has no event before; "
             "expected the events of all nodes, in order"
         )
-    # A snapshot may be made anew when it leaves.
+    # A snapshot may be recreated when it is transmitted, so its contents need not match those of the send event.
     if cluster.sent.get(fingerprint(message)) is None and not (message.type == "MsgSnap" and messages.was_sent(sender, message)):
         raise messages.never_sent(node, message)
     messages.receive(cluster, node, sender, message)
@@ -335,7 +347,7 @@ def _apply(cluster: RunCluster, node: RunServer, event: events.Apply) -> None:
     node.applied, node.applied_line = index, cluster.line
     safety.note_applied(cluster, node, index)
     change = own.last_change()
-    is_in_force = change and all(each.last_change() == change for each in node.logs())  # a later one may be in force already
+    is_in_force = change and all(log.last_change() == change for log in node.logs())  # a later one may be in force already
     if is_in_force and own.has_for_certain(change) and not node.has_unshown_outgoing:
         rules.require_agreement(cluster, node, own.at(change))
 
@@ -347,13 +359,13 @@ def _read_request(cluster: RunCluster, node: RunServer, event: events.ReadReques
 def _read_served(cluster: RunCluster, node: RunServer, event: events.ReadServed) -> None:
     read = event.args.id
     index = event.args.index
-    asked = safety.take_read(cluster, read)
+    request = safety.take_read(cluster, read)
     cluster.checked.add(READS_ARE_LINEARIZABLE.id)
     if index > cluster.committed.last:
         reason = f"the read {read} is served as of index {index}, which is not committed"
         raise Violation(READS_ARE_LINEARIZABLE, node.id, reason, evidence=(cluster.last_committed(),))
-    if index < asked.least:
-        raise safety.stale_read(node, read, asked, index)
+    if index < request.least:
+        raise safety.stale_read(node, read, request, index)
 
 
 def _crash(_cluster: RunCluster, node: RunServer, _event: events.Crash) -> None:

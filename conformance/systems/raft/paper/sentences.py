@@ -1,4 +1,7 @@
-"""The events of a Run as sentences."""
+"""Describes an event of a Raft trace in English, such as "node 2 becomes leader in term 3".
+
+The checker of the paper's rules puts this sentence into a violation, to say what happened on the offending line.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +11,7 @@ from kubeproof.conformance.systems.raft.trace.node import shown
 
 
 def event_sentence(event: events.Event, *, is_starting: bool) -> str:
-    """Who does what. A node that `is_starting` becomes follower with what it has stored."""
+    """Return the sentence for an event. For a node that `is_starting`, becoming follower means loading what it has stored."""
     if is_starting and isinstance(event, events.BecomeFollower) and event.state is not None:
         vote = "" if event.state.vote is None else f" {with_vote(event.state.vote)}"
         return f"node {event.actor} restarts in term {event.state.term}{vote}"
@@ -51,10 +54,10 @@ def _in(term: int | None) -> str:
 
 
 def sent(message: events.Message) -> str:
-    """What a node does that sends the message."""
+    """Describe the sending of a message, without the subject."""
     return f"sends a {message.type} of term {message.term} to node {message.to}"
 
 
 def received(message: events.Message) -> str:
-    """What a node does that receives the message."""
+    """Describe the arrival of a message, without the subject."""
     return f"receives a {message.type} of term {message.term} from node {message.from_}"
