@@ -11,9 +11,8 @@ from contextlib import ExitStack
 from inspect import getsourcefile
 from typing import TYPE_CHECKING, Any
 
-import msgspec
-
 from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Placed, Proved, Simulated, outcome
+from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import InvalidInput
 
@@ -131,10 +130,10 @@ def manifests(
 
     settings |= {"files": [os.fspath(each) for each in paths], "from": [] if deployed is None else [os.fspath(deployed)]}
     try:
-        wanted = msgspec.convert(settings | {"events": [events] if isinstance(events, str) else [*events]}, Settings)
-        accepted = [configured(msgspec.convert(each, Accept), "manifests()", None) for each in accept]
-    except msgspec.ValidationError as error:
-        raise InvalidInput("manifests()", None, str(error)) from None
+        wanted = convert(settings | {"events": [events] if isinstance(events, str) else [*events]}, Settings)
+        accepted = [configured(convert(each, Accept), "manifests()", None) for each in accept]
+    except InvalidKey as error:
+        raise InvalidInput("manifests()", None, error.describe()) from None
     limits = Limits(time_limit_s, memory_limit_mb)
     folder = None if out is None else os.fspath(out)
     results = results_of(wanted, limits, read_invariants(invariants, "manifests()"), accepted, out=folder, suggest=suggestions)

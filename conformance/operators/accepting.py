@@ -28,7 +28,10 @@ def accept(file: str, groups: Iterable[str]) -> None:
             text = source.read()
         for group in new:
             before, text = yaml.safe_load(text), with_group(text, group)
-            if yaml.safe_load(text) != before | {KEY: [*(before.get(KEY) or ()), group]}:
+            accepted = before.get(KEY) or []
+            if isinstance(accepted, str):
+                accepted = [accepted]
+            if yaml.safe_load(text) != before | {KEY: [*accepted, group]}:
                 raise yaml.YAMLError
     except (yaml.YAMLError, ValueError):
         raise InvalidInput(file, None, f"cannot change this file safely: add {', '.join(new)} to its list `{KEY}`") from None
@@ -51,7 +54,9 @@ def with_group(text: str, group: str) -> str:
         indent = " " * root.value[0][0].start_mark.column
         start = "" if text[:end].endswith("\n") else newline
         return _inserted(text, end, f"{start}{indent}{KEY}:{newline}{indent}- {item}{newline}")
-    if not isinstance(value, yaml.SequenceNode):  # null
+    if not isinstance(value, yaml.SequenceNode):  # It is null, or one group without a list.
+        if GROUP_ID.fullmatch(value.value):
+            item = f"{text[value.start_mark.index : value.end_mark.index]}, {item}"
         return f"{text[: value.start_mark.index]}{'' if value.value else ' '}[{item}]{text[value.end_mark.index :]}"
     if not value.value:
         return _inserted(text, value.start_mark.index + 1, item)

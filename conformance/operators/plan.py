@@ -137,8 +137,9 @@ class _Reader(NamedTuple):
             self.require_unique_keys((*field, key), member)
 
     def items(self, plan: Mapping[str, Any], key: str) -> list[tuple[Field, Any]]:
-        if not isinstance(value := plan.get(key), list | None):
-            raise self.invalid((key,), f"expected a list, got {_got(value)}")
+        value = plan.get(key)
+        if not isinstance(value, list | None):
+            return [((key,), value)]  # A key that takes a list also takes one value.
         return [((key, number), each) for number, each in enumerate(value or ())]
 
     def text(self, field: Field, value: Any, expected: str) -> str:

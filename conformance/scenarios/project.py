@@ -12,8 +12,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import msgspec
 
 from kubeproof.conformance.operators.options import Configured
+from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.conformance.scenarios.toml_lines import find_line
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
 
@@ -80,10 +82,14 @@ def read_project(folder: Path) -> Project | None:
     if own is not None and tools is not None:
         raise InvalidInput(str(folder / OWN_FILE), None, f"expected either this file or {TABLE} in {FILE}, got both")
     table = tools if own is None else _table(own) or own
+    if table is None:
+        return None
     try:
-        return None if table is None else msgspec.convert(table, Project)
-    except msgspec.ValidationError as error:
-        raise InvalidInput(name_of(folder), None, str(error)) from None
+        return convert(table, Project)
+    except InvalidKey as error:
+        path = folder / (FILE if own is None else OWN_FILE)
+        heading = () if table is own else ("tool", "kubeproof")
+        raise InvalidInput(str(path), find_line(_text(path), (*heading, *error.keys)), error.describe()) from None
 
 
 def find_configuration(folder: Path) -> Path | None:

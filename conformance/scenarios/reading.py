@@ -11,22 +11,15 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
-import msgspec
 import yaml
-from msgspec import inspect
 
-from kubeproof.conformance.run.names import unknown_key, unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput
 
 NOT_DECIMAL = re.compile(r"[-+]?0[0-7_]+|[^:]*:.*")
 """Numbers that are octal or sexagesimal in YAML 1.1."""
 NUMBERS = ("tag:yaml.org,2002:int", "tag:yaml.org,2002:float")
-SHOWN = 60
-"""Characters of a value that a message shows."""
-
-Decoded = TypeVar("Decoded")
 
 
 class Document(NamedTuple):
@@ -46,9 +39,6 @@ def located(name: str, lines: Mapping[str, int]) -> Iterator[None]:
         if field.startswith("--"):  # the problem is on the command line
             raise
         raise InvalidInput(name, lines.get(field), f"{field}: {problem}" if field else problem) from error
-
-
-# ---- YAML
 
 
 def parse(name: str, text: bytes) -> Document:
@@ -100,57 +90,3 @@ def _check(name: str, node: yaml.Node, path: str, lines: dict[str, int]) -> None
 
 def _inside(path: str, key: str) -> str:
     return f"{path}.{key}" if path else key
-
-
-# ---- types
-
-TYPES: Mapping[type[inspect.Type], tuple[type, str]] = {
-    inspect.BoolType: (bool, "true or false"),
-    inspect.IntType: (int, "a number"),
-    inspect.StrType: (str, "text"),
-    inspect.EnumType: (str, "a name"),
-    inspect.ListType: (list, "a list"),
-    inspect.DictType: (dict, "keys and values"),
-    inspect.StructType: (dict, "keys and values"),
-    inspect.NoneType: (type(None), "nothing"),
-}
-
-
-def convert(value: Any, type_: type[Decoded]) -> Decoded:
-    """Convert a parsed value to a Struct. InvalidInput has the path of the field that is wrong."""
-    _require(value, inspect.type_info(type_), "")
-    return msgspec.convert(value, type_)
-
-
-def _require(value: Any, type_: inspect.Type, path: str) -> None:
-    """Check a value by the same rules as msgspec, but name the key in the error."""
-    alternatives = type_.types if isinstance(type_, inspect.UnionType) else (type_,)
-    for each in alternatives:
-        if type(value) is TYPES[type(each)][0]:
-            _require_inside(value, each, path)
-            return
-    expected = " or ".join(TYPES[type(each)][1] for each in alternatives if not isinstance(each, inspect.NoneType))
-    raise InvalidInput(path, None, f"expected {expected}, got {'nothing' if value is None else repr(value)[:SHOWN]}")
-
-
-def _require_inside(value: Any, type_: inspect.Type, path: str) -> None:
-    match type_:
-        case inspect.EnumType():
-            if value not in (values := [each.value for each in type_.cls]):
-                raise InvalidInput(path, None, unknown_value(value, values))
-        case inspect.ListType():
-            for position, item in enumerate(value):
-                _require(item, type_.item_type, f"{path}[{position}]")
-        case inspect.DictType():
-            for key, item in value.items():
-                _require(key, type_.key_type, _inside(path, str(key)))
-                _require(item, type_.value_type, _inside(path, str(key)))
-        case inspect.StructType():
-            fields = {each.encode_name: each for each in type_.fields}
-            for key, item in value.items():
-                if key not in fields:
-                    raise InvalidInput(_inside(path, str(key)), None, unknown_key(str(key), fields))
-                _require(item, fields[key].type, _inside(path, key))
-            for name, field in fields.items():
-                if field.required and name not in value:
-                    raise InvalidInput(path, None, f"expected the key {name}, there is none")

@@ -12,10 +12,11 @@ import msgspec
 from kubeproof.conformance.catalogue import MAPS, MODELS, model_of, module_file, subject_of_bug
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes.catalogue import NAMES, digests, require_no_program
+from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.names import UnknownName, similar, unknown_key, unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
-from kubeproof.conformance.scenarios.reading import convert, located, parse
+from kubeproof.conformance.scenarios.reading import located, parse
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
 
 FOLDER = Path(__file__).parent

@@ -16,6 +16,7 @@ import yaml
 from msgspec import Struct
 
 from kubeproof.conformance.run.files import read_small
+from kubeproof.conformance.run.ndjson import explained
 
 BYTES_MAX = 4 << 20
 PATHS = ("certificate-authority", "client-certificate", "client-key", "tokenFile")
@@ -155,7 +156,7 @@ class Kubeconfig:
         try:
             return msgspec.convert(fields, struct)
         except msgspec.ValidationError as error:
-            raise ValueError(f"{section} {name}: {error}") from None
+            raise ValueError(f"{section} {name}: {explained(str(error), struct)}") from None
 
 
 def _drop_empty(fields: dict[str, Any]) -> dict[str, Any]:

@@ -12,7 +12,7 @@ from typing import Any, Literal, NamedTuple
 import msgspec
 from msgspec import Struct, field
 
-from kubeproof.conformance.run.ndjson import LineDecoder, first_line, read_blocks
+from kubeproof.conformance.run.ndjson import LineDecoder, explained, first_line, read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 
 ANSWERS = ("code", "answer", "message", "warnings")
@@ -76,7 +76,7 @@ def _line(path: str, number: int, value: dict[str, Any]) -> Line:
     try:
         step = msgspec.convert(value, Step)
     except msgspec.ValidationError as error:
-        raise InvalidInput(path, number, str(error)) from None
+        raise InvalidInput(path, number, explained(str(error), Step)) from None
     if not step.method and not step.close:
         raise InvalidInput(path, number, "expected method or close")
     return Line(number, step, {name: content for name, content in value.items() if name not in ANSWERS})

@@ -134,9 +134,9 @@ def test_a_command_that_prints_no_manifests(command, message):
     ("text", "message"),
     [
         ("\n[invariants]\nfew = 'pods < 3'", "kubeproof.toml:3: invariants.few: undeclared reference"),
-        ("[[accept]]\nproperty = 'available'", "kubeproof.toml: Object missing required field `reason`"),
+        ("[[accept]]\nproperty = 'available'", "kubeproof.toml:1: entry 1 of `accept`: expected the key reason"),
         ("[[accept]]\nproperty = 'availble'\nreason = 'known'", "kubeproof.toml:3: accept: expected one of "),
-        ("manifests = [{ files = ['web.yaml'], node = 3 }]", "unknown field `node`"),
+        ("manifests = [{ files = ['web.yaml'], node = 3 }]", "did you mean nodes"),
     ],
 )
 def test_a_wrong_configuration(text, message):

@@ -109,8 +109,6 @@ def test_subjects(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ("[tool.kubeproof]\nchecks = []", "[tool.kubeproof]: Object contains unknown field `checks`"),
-        ("[tool.kubeproof]\ncheck = 'x'", "[tool.kubeproof]: Expected `array`, got `str` - at `$.check`"),
         ("[tool.kubeproof", "not valid TOML: "),
         ("[tool.kubeproof]", "[tool.kubeproof] names nothing to check"),
     ],

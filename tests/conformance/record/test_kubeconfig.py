@@ -82,7 +82,7 @@ def test_credentials(tmp_path: Path, user: dict[str, Any], credentials: str | No
         ({"exec": {"apiVersion": V1, "command": "./x", "installHint": "Get x."}}, {}, "x: No such file or directory. Get x."),
         ({"auth-provider": {"name": "gcp"}}, {}, "removed the auth-provider gcp"),
         ({"tokenFile": "none"}, {}, "none: cannot be read: No such file or directory"),
-        ({"as-groups": "x"}, {}, "user u: Expected `array`, got `str` - at `..as-groups`"),
+        ({"as-groups": "x"}, {}, "user u: as-groups: expected `array`, got `str`"),
         ({"token": "a\nb"}, {}, "expected only printable"),
         ({}, {"server": "localhost"}, "expected the URL of a server, got localhost"),
         ({}, {"proxy-url": "ftp://127.0.0.1"}, "expected the URL of a proxy"),

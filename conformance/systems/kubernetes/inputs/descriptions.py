@@ -9,7 +9,9 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-GroupKind = Annotated[str, msgspec.Meta(pattern=r"^[A-Z]\w*\.[a-z0-9.-]+$")]
+GroupKind = Annotated[
+    str, msgspec.Meta(pattern=r"^[A-Z]\w*\.[a-z0-9.-]+$", description="KIND.GROUP, such as Rollout.argoproj.io")
+]
 Event = Literal["install", "rollout", "drain", "upgrade", "node_loss", "zone_loss", "scale", "failover"]
 
 

@@ -9,7 +9,8 @@ import msgspec
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 
 Count = Annotated[int, msgspec.Meta(ge=1)]
-Text = Annotated[str, msgspec.Meta(pattern=r"\S")]
+Text = Annotated[str, msgspec.Meta(pattern=r"\S", description="text that is not blank")]
+KindAndName = Annotated[str, msgspec.Meta(pattern=r"^[\w.]+[/ ][^/\s]+$", description="KIND/NAME, such as deployment/web")]
 
 
 class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
@@ -45,5 +46,5 @@ class Accept(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     property: str
     reason: Text
     event: str | None = None
-    object: Annotated[str, msgspec.Meta(pattern=r"^[\w.]+[/ ][^/\s]+$")] | None = None
+    object: KindAndName | None = None
     namespace: str | None = None

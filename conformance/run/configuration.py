@@ -1,0 +1,135 @@
+"""Converts what a user has written in a configuration (kubeproof.toml, a scenario file) to the Structs that declare its keys.
+
+msgspec could do that alone, but its errors speak of JSON types and paths, and do not say which keys exist. So each value is first
+compared with its declared type here. A key that takes a list also takes one value: `check = "a.log"` means `check = ["a.log"]`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any, TypeVar
+
+import msgspec
+from msgspec import inspect
+
+from kubeproof.conformance.run.names import unknown_key, unknown_value
+from kubeproof.conformance.run.verdict import InvalidInput
+
+Decoded = TypeVar("Decoded")
+Keys = tuple[str | int, ...]
+"""The way to a value: the keys of tables, and positions in lists."""
+
+SHOWN = 60
+"""A message repeats at most this many characters of a value."""
+LISTS = (list, tuple, set, frozenset)
+TYPES: Mapping[type[inspect.Type], tuple[tuple[type, ...], str]] = {
+    inspect.BoolType: ((bool,), "true or false"),
+    inspect.IntType: ((int,), "a number"),
+    inspect.FloatType: ((int, float), "a number"),
+    inspect.StrType: ((str,), "text"),
+    inspect.EnumType: ((str,), "a name"),
+    inspect.LiteralType: ((str,), "a name"),
+    inspect.ListType: (LISTS, "a list"),
+    inspect.DictType: ((Mapping,), "keys and values"),
+    inspect.StructType: ((Mapping,), "keys and values"),
+    inspect.NoneType: ((type(None),), "nothing"),
+}
+"""The Python values that each declared type takes, and its name in messages."""
+
+
+class InvalidKey(InvalidInput):
+    """A key or its value is wrong. In place of a file it has the path, such as `size.servers`; the caller adds file and line."""
+
+    keys: Keys
+
+    def describe(self) -> str:
+        """Return the problem with its place in words: "`from` in entry 1 of `manifests`: expected text, got 3"."""
+        words = [f"entry {key + 1} of" if isinstance(key, int) else f"`{key}` in" for key in reversed(self.keys)]
+        place = " ".join(words).removesuffix(" in")
+        problem: str = self.args[-1]
+        return f"{place}: {problem}" if place else problem
+
+
+def convert(value: Any, type_: type[Decoded]) -> Decoded:
+    """Convert a parsed value to a Struct. Raises InvalidKey."""
+    return msgspec.convert(_normalize(value, inspect.type_info(type_), ()), type_)
+
+
+def _normalize(value: Any, type_: inspect.Type, keys: Keys) -> Any:
+    """Check a value against its declared type, and return it with a list around each single value that stands for one."""
+    alternatives = _list_alternatives(type_)
+    for alternative in alternatives:
+        if _has_type(value, _strip_metadata(alternative)):
+            return _normalize_content(value, alternative, keys)
+    for alternative in alternatives:
+        if isinstance(alternative, inspect.ListType) and value is not None:
+            return [_normalize(value, alternative.item_type, keys)]
+    names = [TYPES[type(_strip_metadata(alternative))][1] for alternative in alternatives]
+    expected = " or ".join(dict.fromkeys(name for name in names if name != "nothing"))
+    if isinstance(value, float):
+        expected = expected.replace("a number", "a whole number")
+    raise _reject(keys, f"expected {expected}, got {_format_value(value)}")
+
+
+def _list_alternatives(type_: inspect.Type) -> tuple[inspect.Type, ...]:
+    return type_.types if isinstance(type_, inspect.UnionType) else (type_,)
+
+
+def _strip_metadata(type_: inspect.Type) -> inspect.Type:
+    return type_.type if isinstance(type_, inspect.Metadata) else type_
+
+
+def _has_type(value: Any, type_: inspect.Type) -> bool:
+    if isinstance(type_, inspect.AnyType):
+        return True
+    if isinstance(value, bool):  # Python counts it as a number.
+        return isinstance(type_, inspect.BoolType)
+    return isinstance(value, TYPES[type(type_)][0])
+
+
+def _normalize_content(value: Any, type_: inspect.Type, keys: Keys) -> Any:
+    """Check the range of a value that has the right type, or the values inside it."""
+    match type_:
+        case inspect.EnumType(cls=members) if value not in (names := [member.value for member in members]):
+            raise _reject(keys, unknown_value(value, names))
+        case inspect.LiteralType() if value not in type_.values:
+            raise _reject(keys, unknown_value(value, map(str, type_.values)))
+        case inspect.IntType(ge=int(least)) if value < least:
+            raise _reject(keys, f"expected at least {least}, got {value}")
+        case inspect.Metadata(type=inspect.StrType(pattern=str(pattern)), extra_json_schema={"description": description}):
+            if not re.search(pattern, value):
+                raise _reject(keys, f"expected {description}, got {_format_value(value)}")
+        case inspect.ListType():
+            return [_normalize(item, type_.item_type, (*keys, position)) for position, item in enumerate(value)]
+        case inspect.DictType():
+            for key in value:
+                _normalize(key, type_.key_type, (*keys, str(key)))
+            return {key: _normalize(item, type_.value_type, (*keys, key)) for key, item in value.items()}
+        case inspect.StructType():
+            return _normalize_table(value, type_, keys)
+    return value
+
+
+def _normalize_table(table: Mapping[str, Any], type_: inspect.StructType, keys: Keys) -> dict[str, Any]:
+    fields = {field.encode_name: field for field in type_.fields}
+    normalized = {}
+    for key, value in table.items():
+        if key not in fields:
+            raise _reject((*keys, str(key)), unknown_key(str(key), fields))
+        normalized[key] = _normalize(value, fields[key].type, (*keys, key))
+    for key, field in fields.items():
+        if field.required and key not in table:
+            raise _reject(keys, f"expected the key {key}, there is none")
+    return normalized
+
+
+def _format_value(value: Any) -> str:
+    return "nothing" if value is None else repr(value)[:SHOWN]
+
+
+def _reject(keys: Keys, problem: str) -> InvalidKey:
+    path = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in keys)
+    error = InvalidKey(path.removeprefix("."), None, problem)
+    error.keys = keys
+    return error
