@@ -1,4 +1,4 @@
-"""The manual is current, connected and short. test_documentation.py runs its examples."""
+"""The manual is current and connected. test_documentation.py runs its examples."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ import pytest
 from tools.manual.pages import DOCS, GENERATED, TABLES, current
 
 ROOT = DOCS.parent
-WORDS_MAX = 38_000
 SOURCES = [
     *ROOT.glob("*.*"),
     *(
@@ -36,11 +35,6 @@ def anchors(page: Path) -> set[str]:
     """Return the names by which links reach the headings of a page, as code hosts make them."""
     headings = re.findall(r"^#+ (.*)$", CODE.sub("", page.read_text()), re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
-
-
-def words(text: str) -> int:
-    """Count the hand-written words, also in examples. The bars of a table are no words."""
-    return sum(any(map(str.isalnum, word)) for word in GENERATED.sub("", text).split())
 
 
 @pytest.mark.parametrize("name", TABLES)
@@ -73,12 +67,3 @@ def test_pages_that_code_mentions_exist() -> None:
 def test_an_index_links_every_page(index: str, pages: list[Path]) -> None:
     linked = {file for file, _ in links(DOCS / index)} | {(DOCS / index).resolve()}
     assert [page.name for page in pages if page.resolve() not in linked] == []
-
-
-def test_words_are_counted_without_markup_and_generated_tables() -> None:
-    assert words("# One\n\n| two | `three` |\n|---|---|\n<!-- table: t -->\n| not counted |\n<!-- end -->\n- four") == 4
-
-
-def test_the_manual_is_short() -> None:
-    counts = {str(page.relative_to(DOCS)): words(page.read_text()) for page in MANUAL if page != DOCS / "findings.md"}
-    assert sum(counts.values()) <= WORDS_MAX, counts

@@ -36,7 +36,7 @@ def _gap(gap: Gap) -> tuple[str, str, str]:
 
 
 TABLES: dict[str, dict[str, Callable[[], str]]] = {
-    "checking-kubernetes.md": {
+    "reference/kubernetes-logs.md": {
         "properties": partial(
             table, ("property", "what it says", "what it needs"), [(code(each.id), each.sentence, each.needs) for each in OF_LOGS]
         )

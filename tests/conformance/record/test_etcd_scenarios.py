@@ -50,7 +50,7 @@ def loses_its_majority(cluster: Cluster) -> bool:
 
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_the_manual_names_the_versions_of_a_scenario(name: str) -> None:
-    rows = (FINDINGS.parent / "recording-etcd.md").read_text().splitlines()
+    rows = (FINDINGS.parent / "reference/recordings.md").read_text().splitlines()
     [row] = [row for row in rows if row.startswith("|") and f"`{name}`" in row]
     assert row.endswith(f"| {', '.join(map(str, sorted(SCENARIOS[name].seen_in)))} |")
 
