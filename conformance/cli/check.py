@@ -5,7 +5,7 @@ from __future__ import annotations
 import atexit
 import gc
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import redirect_stdout
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -29,34 +29,70 @@ def _formats() -> list[str]:
     return list(dict.fromkeys(row.name for row in formats()))
 
 
+_OPTIONS = (
+    click.argument("paths", metavar="PATH...", nargs=-1, required=True),
+    click.option("--format", "format_", type=OneOf(_formats), help="The format. By default it is recognised by content."),
+    click.option("--merge", is_flag=True, help="Check the files of several servers as one trace."),
+    click.option(
+        "--clock-skew", type=click.FloatRange(min=0), metavar="SECONDS", help="With --merge: how far clocks may differ."
+    ),
+    click.option(
+        "--rules", type=click.Choice(["raft", "etcd"]), help="Check a Run of Raft by the paper alone, or as strictly as etcd."
+    ),
+    click.option("--all", "all_violations", is_flag=True, help="List all violations instead of the first of each property."),
+    click.option("--model", metavar="NAME|FILE.py[:NAME]", help="Check a client history against this model."),
+    click.option(
+        "--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable."
+    ),
+    click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of their last state. Repeatable."),
+    click.option(
+        "--cache-lag",
+        "cache_lag_s",
+        type=click.FloatRange(min=0),
+        metavar="SECONDS",
+        help="How stale the caches of Kubernetes' controllers and scheduler may be. Default: 5, and 60 after a disturbance.",
+    ),
+    click.option(
+        "--scheduler-profile", "profiles", multiple=True, metavar="NAME", help="A further profile of kube-scheduler. Repeatable."
+    ),
+    click.option(
+        "--jobs",
+        type=click.IntRange(min=1),
+        metavar="N",
+        help="Read audit logs with N processes. Default: one for each processor.",
+    ),
+    cluster_option,
+    engine_options,
+)
+
+
+def add_check_options(command: Callable[..., int]) -> Callable[..., int]:
+    """Add the paths and options that `check` and `report` share. The command passes them on to `check_paths`."""
+    for option in reversed(_OPTIONS):
+        command = option(command)
+    return command
+
+
 @click.command()
-@click.argument("paths", metavar="PATH...", nargs=-1, required=True)
-@click.option("--format", "format_", type=OneOf(_formats), help="The format. By default it is recognised by content.")
-@click.option("--merge", is_flag=True, help="Check the files of several servers as one trace.")
-@click.option("--clock-skew", type=click.FloatRange(min=0), metavar="SECONDS", help="With --merge: how far clocks may differ.")
-@click.option(
-    "--rules", type=click.Choice(["raft", "etcd"]), help="Check a Run of Raft by the paper alone, or as strictly as etcd."
-)
-@click.option("--all", "all_violations", is_flag=True, help="List all violations instead of the first of each property.")
-@click.option("--model", metavar="NAME|FILE.py[:NAME]", help="Check a client history against this model.")
-@click.option("--always", multiple=True, metavar="NAME=CEL", help="An invariant of the objects in Kubernetes' logs. Repeatable.")
-@click.option("--eventually", multiple=True, metavar="NAME=CEL", help="An invariant of their last state. Repeatable.")
-@click.option(
-    "--cache-lag",
-    "cache_lag_s",
-    type=click.FloatRange(min=0),
-    metavar="SECONDS",
-    help="How stale the caches of Kubernetes' controllers and scheduler may be. Default: 5, and 60 after a disturbance.",
-)
-@click.option(
-    "--scheduler-profile", "profiles", multiple=True, metavar="NAME", help="A further profile of kube-scheduler. Repeatable."
-)
-@click.option(
-    "--jobs", type=click.IntRange(min=1), metavar="N", help="Read audit logs with N processes. Default: one for each processor."
-)
-@cluster_option
-@engine_options
-def check(
+@add_check_options
+def check(**options: Any) -> int:
+    """Check traces and logs against the specification.
+
+    PATH is a file (compressed, too), a folder, or - for standard input. Formats are recognised by content: Runs of kubeproof,
+    traces of any Raft library, recorded answers, client histories of Jepsen and etcd, logs of Kubernetes.
+
+    \b
+    Examples:
+      kubeproof check *.ndjson
+      kubectl logs etcd-0 | kubeproof check -
+      kubeproof check --merge server-1.log server-2.log server-3.log
+      kubectl get pods -A -w -o json | kubeproof check -
+    """
+    return check_paths(check_lines, **options)
+
+
+def check_paths(
+    format_result: Callable[..., list[str]],
     paths: tuple[str, ...],
     format_: str | None,
     merge: bool,
@@ -72,23 +108,12 @@ def check(
     cluster: Cluster | None,
     report: Report,
 ) -> int:
-    """Check traces and logs against the specification.
-
-    PATH is a file (compressed, too), a folder, or - for standard input. Formats are recognised by content: Runs of kubeproof,
-    traces of any Raft library, recorded answers, client histories of Jepsen and etcd, logs of Kubernetes.
-
-    \b
-    Examples:
-      kubeproof check *.ndjson
-      kubectl logs etcd-0 | kubeproof check -
-      kubeproof check --merge server-1.log server-2.log server-3.log
-      kubectl get pods -A -w -o json | kubeproof check -
-    """
+    """Check each path, or all as one trace, print the results, and return the exit code."""
     from kubeproof.conformance.check import check_merged
     from kubeproof.conformance.cli.history_model import chosen_model
 
     atexit.register(gc.freeze)  # otherwise Python traverses and frees the whole history before it exits
-    lines = partial(check_lines, all_violations=all_violations)
+    lines = partial(format_result, all_violations=all_violations)
     if cluster is not None and (merge or "-" in paths):
         raise click.UsageError("expected files, and no --merge, with --ray: each file is checked by itself, on any machine")
     if merge and rules is not None:

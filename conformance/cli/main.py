@@ -41,11 +41,11 @@ WRITE_FAILURES = (
 """These errors come from the machine, such as a full disk, and are no bugs."""
 GROUPS = {
     "Your system": (
-        *("init", "verify", "manifests", "operator", "conform", "check", "report", "record", "recorder", "schedule"),
-        *("failover-time", "compare", "replay", "show", "export"),
+        *("init", "verify", "manifests", "operator", "conform", "check", "report", "record", "schedule"),
+        *("failover-time", "replay", "show", "doctor"),
     ),
-    "The reference": ("explore", "simulate", "prove", "spec", "bugs", "serve", "envtest"),
-    "Working on kubeproof": ("adapters", "interaction", "doctor"),
+    "The reference": ("explore", "simulate", "prove", "bugs", "serve", "envtest"),
+    "Advanced": ("spec", "export", "recorder", "compare", "adapters", "interaction"),
 }
 """The commands, as `--help` lists them."""
 MODULES = {"spec": "prove", "report": "show", "export": "show"}

@@ -32,6 +32,7 @@ def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     @click.option(
         "--faults", type=click.IntRange(1, 2), default=1, metavar="N", help="With 2, also try pairs of faults, the closest first."
     )
+    @click.option("--pairs", is_flag=True, help="The same as --faults 2.")
     @click.option(
         "--patience",
         type=float,
@@ -53,6 +54,7 @@ def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
     @wraps(command)
     def with_options(
         faults: int,
+        pairs: bool,
         patience: float,
         only: re.Pattern[str] | None,
         replay: str | None,
@@ -62,6 +64,8 @@ def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
         cluster: Cluster | None,
         **arguments: Any,
     ) -> int:
+        if pairs:
+            faults = 2
         return command(options=Options(faults, None, patience, only, replay, out, jobs, cluster, resume), **arguments)
 
     return with_options
@@ -118,7 +122,7 @@ def operator(
     if not command:
         configured = _configured(plan)
         context = click.get_current_context()
-        if context.get_parameter_source("faults") is ParameterSource.DEFAULT:
+        if context.get_parameter_source("faults") is ParameterSource.DEFAULT and not context.params["pairs"]:
             options = options._replace(faults=configured.faults)
         if context.get_parameter_source("patience") is ParameterSource.DEFAULT:
             options = options._replace(patience_s=configured.patience)

@@ -158,5 +158,10 @@ keep_steps_option = click.option(
     "--keep-steps", is_flag=True, help="Cache the steps of custom models until a Python file in their folder changes."
 )
 threads_option = click.option(
-    "--threads", type=click.IntRange(1, 1024), metavar="N", help="Search with N threads. Default: one for each processor."
+    "--threads",
+    "--jobs",
+    "threads",
+    type=click.IntRange(1, 1024),
+    metavar="N",
+    help="Search with N threads. Default: one for each processor.",
 )

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import click
 
+from kubeproof.conformance.cli.check import add_check_options, check_paths
 from kubeproof.conformance.cli.options import OneOf
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import printable
 from kubeproof.conformance.run.files import replacing
-from kubeproof.conformance.run.limits import available_processors
 
 
 @click.command()
-@click.argument("paths", metavar="PATH...", nargs=-1, required=True)
 @click.option("--out", default="report.html", show_default=True, metavar="FILE", help="Where to write the page.")
-def report(paths: tuple[str, ...], out: str) -> int:
+@add_check_options
+def report(out: str, report: Report, **options: Any) -> int:
     """Check traces and logs, and write an HTML report.
 
     Runs have a space-time diagram, and logs of a control plane a time axis with their leaders. The page needs no network, and
@@ -27,16 +29,14 @@ def report(paths: tuple[str, ...], out: str) -> int:
       kubeproof report logs-of-the-failover/
       kubeproof report traces/*.ndjson --out traces.html
     """
-    from kubeproof.conformance.check import check_file
     from kubeproof.conformance.report import require_extra, write_report
     from kubeproof.conformance.report.time_axis import incident_lines
 
     require_extra()
     with replacing(out) as file:
-        code = Report(as_json=False, files=((write_report, file),)).judge(
-            "check", paths, lambda path, limits: check_file(path, None, limits, jobs=available_processors()), incident_lines
-        )
-    click.echo(f"{out}: open it in a browser")
+        report = replace(report, files=(*report.files, (write_report, file)))
+        code = check_paths(incident_lines, report=report, **options)
+    click.echo(f"{out}: open it in a browser", err=report.as_json)
     return code
 
 

@@ -33,10 +33,10 @@ _TIMES = [re.compile(rb'"%s\\*":\s*\\*"(\d{4}-[^"\\]+)' % name) for name in (b"s
 """The time of an audit event, of a client's request, of a watch event, and of an entry of Google. Exports escape the quotes."""
 
 
-def incident_lines(result: Result) -> list[str]:
+def incident_lines(result: Result, *, all_violations: bool = False) -> list[str]:
     """The result, and below it what has happened."""
     incident = _incident(result)
-    lines = check_lines(result)
+    lines = check_lines(result, all_violations=all_violations)
     times = [datetime.fromtimestamp(each["time"], UTC) for each in incident.get("sentences", ())]
     form = "%H:%M:%S" if len({each.date() for each in times}) == 1 else "%m-%d %H:%M:%S"
     told = [f"{time:{form}} {printable(each['what'])}" for time, each in zip(times, incident.get("sentences", ()), strict=True)]
