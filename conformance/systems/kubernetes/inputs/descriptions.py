@@ -9,6 +9,8 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from kubeproof.conformance.run.configuration import convert
+
 GroupKind = Annotated[
     str, msgspec.Meta(pattern=r"^[A-Z]\w*\.[a-z0-9.-]+$", description="KIND.GROUP, such as Rollout.argoproj.io")
 ]
@@ -29,7 +31,7 @@ class Description(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     `spec` is that of the built-in kind, with expressions for texts (expressions.py). `fixes` has advice by property.
     """
 
-    kind: GroupKind | list[GroupKind]
+    kinds: list[GroupKind] = msgspec.field(name="kind")
     like: Literal["Deployment", "StatefulSet", "DaemonSet", "PodDisruptionBudget", "HorizontalPodAutoscaler", "Service"]
     spec: dict[str, Any]
     name: str = "metadata.name"
@@ -37,14 +39,9 @@ class Description(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     unknown: list[Gap] = []
     fixes: dict[str, str] = {}
 
-    @property
-    def kinds(self) -> list[str]:
-        """The kinds that it describes."""
-        return [self.kind] if isinstance(self.kind, str) else self.kind
-
 
 @cache
 def read_shipped() -> list[Description]:
     """Return the descriptions that ship with kubeproof."""
     text = Path(__file__).with_name("kinds.toml").read_text("utf-8")
-    return msgspec.convert(tomllib.loads(text)["kinds"], list[Description])
+    return convert(tomllib.loads(text)["kinds"], list[Description])
