@@ -1,4 +1,9 @@
-"""`--accept GROUP`: adds a group to a plan. Only that text is inserted, so comments and layout stay."""
+"""`kubeproof operator --accept GROUP`: marks a group of failures as known, by adding its id to the plan's `accept` list.
+
+The plan is a YAML or JSON file that the user maintains. Loading and dumping it would lose its comments and layout, so the id is
+inserted into the text at a position that the parser reports. The result is parsed again, and written only if nothing else has
+changed.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +46,7 @@ def accept(file: str, groups: Iterable[str]) -> None:
 
 
 def with_group(text: str, group: str) -> str:
-    """The text of a plan with one more group."""
+    """Return the text of a plan with a group appended to `accept`, whether that is missing, null, or a list of any style."""
     root = yaml.compose(text, yaml.SafeLoader)
     assert isinstance(root, yaml.MappingNode)  # the plan has been read
     newline = "\r\n" if "\r\n" in text else "\n"

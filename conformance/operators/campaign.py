@@ -1,4 +1,15 @@
-"""A campaign: fault-free runs, then a test for each fault, and replays of failures. A subclass brings the oracles."""
+"""Runs a fault-injection campaign: all tests of one plan, in parallel worker processes.
+
+A campaign has these phases:
+
+- A probe run, to learn how the operator starts.
+- Several fault-free runs of the plan (the *samples*), in each order in which the built-in controllers may act.
+- One test for each fault that applies to the samples, such as a crash after each write; on request also for pairs of faults.
+- Replays of failed tests with longer timeouts. Only a failure that recurs is reported (ledger.py).
+
+`Campaign` only schedules. A subclass supplies the oracles that decide whether a test has failed: learning.py for `kubeproof
+operator`, and conform/campaign.py for `kubeproof conform`. Passed tests are saved, so an interrupted campaign can resume.
+"""
 
 from __future__ import annotations
 
@@ -31,8 +42,9 @@ from kubeproof.conformance.workers.processes import Processes
 REPLAY_PATIENCE = 4
 """A replay waits this many times as long as a test, so that slow timers of the operator fire."""
 FAULT_FREE_RUNS = VOTERS
-"""For each order of the built-in controllers."""
-TESTS_PER_PROCESSOR, TESTS_PER_PROCESSOR_MAX = 6, 12
+"""The number of samples for each order of the built-in controllers."""
+TESTS_PER_PROCESSOR = 6
+TESTS_PER_PROCESSOR_MAX = 12
 """A test mostly waits, to be sure that it has converged. If it also waits for the operator's timers, more run at a time."""
 
 
@@ -44,18 +56,18 @@ def is_starved(record: Record) -> bool:
     if record.ending.reason not in ("exit", "no-start"):
         return False
     # A stack trace may follow the words. Earlier replicas do not count: a paused leader loses its Lease by design.
-    last = max((each.replica for each in record.timeline), default=0)
-    lines = [each.text for each in record.timeline if each.kind == "log" and each.replica == last]
+    last = max((entry.replica for entry in record.timeline), default=0)
+    lines = [entry.text for entry in record.timeline if entry.kind == "log" and entry.replica == last]
     return any(re.search("leader ?election lost", text) for text in (record.ending.message, *lines))
 
 
 def tests_per_processor(samples: Sequence[Record]) -> int:
-    """How many tests keep a processor busy, judging by runs without a fault.
+    """Estimate from the fault-free runs how many concurrent tests keep one processor busy.
 
-    The silences count twice, since a restarted operator waits for its timers again. Neither figure grows with the machine's load.
+    Idle time counts twice, since a restarted operator waits for its timers again. Neither figure grows with the machine's load.
     """
-    silence_s = sum(each.total_silence_s for each in samples)
-    processor_s = sum(each.processor_s for each in samples)
+    silence_s = sum(sample.total_silence_s for sample in samples)
+    processor_s = sum(sample.processor_s for sample in samples)
     return min(TESTS_PER_PROCESSOR + round(2 * silence_s / processor_s if processor_s else 0), TESTS_PER_PROCESSOR_MAX)
 
 
@@ -105,8 +117,11 @@ class Campaign(ABC):
         """Run all tests. Raises InvalidInput if the operator fails without a fault, LimitReached and WorkerLost."""
         by_order = self._learn()
         self._settle()
-        found = [it for each in self.ledger.having(Status.CONFIRMED) if each.failure for it in each.failure.findings]
-        if any(map(self._spoils_tests, found)):
+        findings: list[Finding] = []
+        for entry in self.ledger.having(Status.CONFIRMED):
+            if entry.failure:
+                findings += entry.failure.findings
+        if any(map(self._spoils_tests, findings)):
             self.stopped_by = "the plan fails without a fault"
         elif not any(write.point for record in self.samples for write in record.writes):
             self.stopped_by = f"{self.operator.title} writes nothing in these steps"
@@ -128,21 +143,21 @@ class Campaign(ABC):
 
     @abstractmethod
     def _checked(self, outcome: Outcome) -> tuple[list[Finding], Pass]:
-        """The findings that are not accepted, and what remains of the test if there are none."""
+        """Apply the oracles. Return the findings that are not accepted, and the summary to keep if there are none."""
 
     @abstractmethod
     def _spoils_tests(self, finding: Finding) -> bool:
-        """Whether tests with faults say nothing if a run without any has this finding."""
+        """Whether this finding in a fault-free run makes the tests with faults meaningless."""
 
     def _relearn(self) -> None:  # noqa: B027
         """Learn from the samples what the oracles compare each test with, if they need that."""
 
     def _control(self) -> Task | None:
-        """A further run without a fault that the oracles need now."""
+        """Return a further fault-free run that the oracles need now as a control, if any."""
         return None
 
     def _controlled_by(self, outcome: Outcome) -> None:
-        """Use the outcome of such a run."""
+        """Use the outcome of a control run."""
         self._without_fault(outcome)
 
     def _without_fault(self, outcome: Outcome) -> None:
@@ -162,20 +177,20 @@ class Campaign(ABC):
         self.probe = probed.record
         self._show("running the plan without faults")
         tasks = [self._task(Case((), order)) for _ in range(FAULT_FREE_RUNS) for order in self.orders]
-        outcomes = sorted(self._usable_outcomes(tasks), key=lambda each: ORDERS.index(each.record.test.order))
-        self.samples = [each.record for each in outcomes]
+        outcomes = sorted(self._usable_outcomes(tasks), key=lambda run: ORDERS.index(run.record.test.order))
+        self.samples = [run.record for run in outcomes]
         # A timer that has barely fired in time here may be too late in a test.
-        self.patience_s = max(self.patience_s, *(round(1.5 * each.longest_silence_s) for each in self.samples))
+        self.patience_s = max(self.patience_s, *(round(1.5 * sample.longest_silence_s) for sample in self.samples))
         self._relearn()
-        entries = {each.case.order: each for each in self.ledger.add(Case((), order) for order in self.orders)}
+        entries = {added.case.order: added for added in self.ledger.add(Case((), order) for order in self.orders)}
         for outcome in outcomes:
             entry = entries[outcome.record.test.order]
             if entry.status is not Status.FAILED:
                 self._decide(entry, outcome, is_replay=False)
-        return {order: [each for each in self.samples if each.test.order == order] for order in self.orders}
+        return {order: [sample for sample in self.samples if sample.test.order == order] for order in self.orders}
 
     def _usable_outcomes(self, tasks: Sequence[Task], jobs: int | None = None) -> Iterator[Outcome]:
-        """The outcomes of runs without a fault. Those that a busy machine has ended are repeated. Raises InvalidInput."""
+        """Yield the outcomes of fault-free runs, repeating those that a busy machine has starved. Raises InvalidInput."""
         for tries in range(1, TRIES + 1):
             starved = set()
             for outcome in self._outcomes(tasks, jobs):
@@ -183,10 +198,11 @@ class Campaign(ABC):
                     starved.add(outcome.record.test)
                 else:
                     yield self._usable(outcome)
-            if not (tasks := [each for each in tasks if each.test in starved]):
+            if not (tasks := [task for task in tasks if task.test in starved]):
                 return
 
     def _usable(self, outcome: Outcome) -> Outcome:
+        """Return the outcome of a fault-free run, or raise InvalidInput if it could not get through the plan."""
         reason, step, message, _ = outcome.record.ending
         if reason in ("completed", "unexpected-state"):
             return outcome
@@ -198,7 +214,7 @@ class Campaign(ABC):
     # ---- with faults
 
     def _list_cases(self, by_order: Mapping[Order, Sequence[Record]]) -> list[Case]:
-        """Return the tests with one fault, judging by the runs without any."""
+        """Return the tests with one fault, derived from the fault-free runs."""
         from kubeproof.conformance.operators.harness.faults import single_faults
 
         return [Case((fault,), order) for order in by_order for fault in single_faults(self.operator, by_order[order])]
@@ -212,6 +228,7 @@ class Campaign(ABC):
         self._settle()
 
     def _selected(self, cases: Sequence[Case]) -> list[Case]:
+        """Return the cases that `--only` or `--replay` selects, by default all. Raises InvalidInput."""
         only = self.options.only
         replay = self.options.replay
         if not cases or not (only or replay):
@@ -221,7 +238,9 @@ class Campaign(ABC):
             found = [case for case in cases if only.search(str(case))]
             problem = f"no test matches {only.pattern!r}; their names are like {str(cases[0])!r}"
         else:
-            name = re.sub(r" \+ .*?( \(\w+\))?$", r"\1", replay or "", count=1, flags=re.DOTALL) if is_single else replay or ""
+            name = replay or ""
+            if is_single:  # A pair is derived from the test of its first fault, so "A + B (order)" selects "A (order)" here.
+                name = re.sub(r" \+ .*?( \(\w+\))?$", r"\1", name, count=1, flags=re.DOTALL)
             found = [case for case in cases if str(case) == name]
             problem = f"no such fault applies to this operator and plan: {name!r}{similar(name, map(str, cases))}"
         if not found and (is_single or replay):
@@ -229,13 +248,16 @@ class Campaign(ABC):
         return found
 
     def _pairs(self) -> list[Case]:
-        """The pairs whose first fault the operator withstands. The fewer writes lie between the two, the earlier a pair comes."""
-        firsts = [(each.case, each.passed) for each in self.ledger.having(Status.PASSED) if each.passed]
-        pairs = [(distance, Case((*case.faults, fault), case.order)) for case, it in firsts for distance, fault in it.followers]
+        """Return the pairs whose first fault the operator withstands, those with the fewest writes in between first."""
+        pairs = []
+        for entry in self.ledger.having(Status.PASSED):
+            if entry.passed:
+                for distance, fault in entry.passed.followers:
+                    pairs.append((distance, Case((*entry.case.faults, fault), entry.case.order)))
         return [case for _, case in sorted(pairs, key=lambda pair: pair[0])]
 
     def _settle(self) -> None:
-        """Run tests until each is decided. A result may call for more, after the workers have taken the last one."""
+        """Run tests until each is decided. A result can add tasks after the workers have drained the queue, hence the loop."""
         running: dict[int, tuple[Entry | None, bool]] = {}
 
         def tasks() -> Iterator[Task]:
@@ -276,6 +298,7 @@ class Campaign(ABC):
     # ---- outcomes
 
     def _decide(self, entry: Entry, outcome: Outcome, *, is_replay: bool) -> None:
+        """Enter the outcome of a test in the ledger, as passed, failed, or to be tried again."""
         record = outcome.record
         is_reached = happened(record) == entry.case.faults and not is_starved(record)
         if not happened(record) and entry.case.faults:
@@ -283,9 +306,9 @@ class Campaign(ABC):
         is_replay = is_replay and entry.status is Status.FAILED  # a new mask may have explained the failure meanwhile
         findings, passed = self._checked(outcome) if is_reached else ([], Pass())
         reason = record.ending.reason
-        is_pass = is_reached and (
-            reason == "completed" or (bool(passed.accepted or passed.hazards) and reason != "unexpected-state")
-        )
+        # A known problem may end a test early. But an unexpected state leaves the later steps untested.
+        is_excused = bool(passed.accepted or passed.hazards) and reason != "unexpected-state"
+        is_pass = is_reached and (reason == "completed" or is_excused)
         if is_replay:
             self.ledger.replayed(entry)
         if findings:
@@ -306,22 +329,24 @@ class Campaign(ABC):
     def _was_impatient(self, entry: Entry, replay: Record) -> bool:
         """Whether a test has failed only because it did not wait for a timer, which has fired in its replay."""
         assert entry.failure
-        eventual = {each.name for each in self.plan.invariants if each.is_eventual}
-        has_only_waited = all(each.property in eventual for each in entry.failure.findings)
-        has_given_up = has_only_waited or entry.failure.record.ending.reason == "unexpected-state"
-        return has_given_up and replay.longest_silence_s > self.patience_s
+        eventual = {invariant.name for invariant in self.plan.invariants if invariant.is_eventual}
+        has_only_waited = all(finding.property in eventual for finding in entry.failure.findings)
+        has_timed_out = has_only_waited or entry.failure.record.ending.reason == "unexpected-state"
+        return has_timed_out and replay.longest_silence_s > self.patience_s
 
     def _of_first_fault(self, outcome: Outcome) -> None:
         """Record the failure of a pair that has ended before its second fault: the first one fails only sometimes."""
         case = Case(happened(outcome.record), outcome.record.test.order)
-        findings = self._checked(outcome)[0] if case.faults and case in self.ledger.entries else ()
+        if not case.faults or case not in self.ledger.entries:
+            return
+        findings, _ = self._checked(outcome)
         if findings:
             self.ledger.failed(self.ledger.entries[case], Failure(outcome.record, outcome.broken, findings))
 
     # ---- workers
 
     def _outcomes(self, tasks: Iterable[Task], jobs: int | None = None) -> Iterator[Outcome]:
-        """Tests run in other processes even one at a time, so that a limit can end them."""
+        """Run tasks and yield their outcomes. Even a single one runs in another process, so that a limit can end it."""
         is_local = jobs or (self.probe and self.probe.fixed_ports)
         executor = (None if is_local else self.options.cluster) or Processes(jobs or self.jobs)
         for outcome in executor.over(self._tester, tasks, self._limits.check):
@@ -332,10 +357,10 @@ class Campaign(ABC):
             yield outcome
 
     def _identity(self) -> object:
-        """What the results of an interrupted run depend on, as far as it is known."""
+        """Return the known inputs of the campaign. Saved results are reused only if these are unchanged."""
         program, *arguments = self.operator.command
-        files = [Path(each) for each in (shutil.which(program) or program, *arguments)]
-        stamps = [stamp_of(each) for each in files if os.path.isfile(each)]
+        files = [Path(word) for word in (shutil.which(program) or program, *arguments)]
+        stamps = [stamp_of(file) for file in files if os.path.isfile(file)]
         options = self.options.faults, self.options.patience_s, self.options.only, self.options.replay
         return "operator", program_digest(), self.operator, self.plan.invariants, sorted(self.plan.accepted), options, stamps
 

@@ -1,4 +1,9 @@
-"""Changes a sample of a custom resource for a first plan, within what its schema allows."""
+"""Invents an update to a sample custom resource, for the operator plan that `kubeproof init` generates (scaffold.py).
+
+A useful plan changes the resource after creating it. `find_patch` searches the CRD's schema for the field whose change is most
+likely to be valid and to make the operator act, ideally a count such as `replicas`. It avoids fields with enums, patterns or
+CEL rules. `postpone_schedules` keeps cron schedules in the sample from firing during a test.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ NEVER_DUE = "0 0 29 2 *"
 
 
 class _Change(NamedTuple):
-    """Of several changes, the one that sorts first most likely has an effect, and is accepted."""
+    """A candidate change. The fields are ordered so that the most promising candidate sorts first."""
 
     is_text: bool
     is_no_count: bool
@@ -42,7 +47,8 @@ def find_patch(spec: object, schema: Object) -> Object | None:
 def _list_changes(value: Any, schema: Object, path: tuple[str, ...]) -> Iterator[_Change]:
     if not isinstance(value, dict):
         return
-    rules = [str(at(each, "rule")) for each in schema.get("x-kubernetes-validations") or ()]
+    rules = [str(at(validation, "rule")) for validation in schema.get("x-kubernetes-validations") or ()]
+    # `self == oldSelf` makes the whole object immutable.
     if any(re.fullmatch(r"\s*(self\s*==\s*oldSelf|oldSelf\s*==\s*self)\s*", rule) for rule in rules):
         return
     for name, field in (schema.get("properties") or {}).items():
@@ -56,16 +62,20 @@ def _list_changes(value: Any, schema: Object, path: tuple[str, ...]) -> Iterator
 
 
 def _choose_other(value: object, field: Object) -> object:
-    if RESTRICTIONS & field.keys() - ({"format"} if field.get("type") == "integer" else set()):
+    """Return another value that a field's schema allows, or None if none is known to be valid."""
+    restrictions = RESTRICTIONS
+    if field.get("type") == "integer":
+        restrictions = RESTRICTIONS - {"format"}  # int32 and int64 allow any small number
+    if restrictions & field.keys():
         return None
     if "x-kubernetes-validations" in field:
         return None
     match field.get("type"), value:
         case "integer", int() | None:
-            low = field.get("minimum", 0) + bool(field.get("exclusiveMinimum"))
-            high = field.get("maximum", inf) - bool(field.get("exclusiveMaximum"))
+            low = field.get("minimum", 0) + (1 if field.get("exclusiveMinimum") else 0)
+            high = field.get("maximum", inf) - (1 if field.get("exclusiveMaximum") else 0)
             candidates = (value + 1, value - 1) if isinstance(value, int) else (max(low, 2), low)
-            return next((int(each) for each in candidates if low <= each <= high), None)
+            return next((int(candidate) for candidate in candidates if low <= candidate <= high), None)
         case "boolean", _:
             return not value
         case "string", None:  # A given text usually names something, such as an image or a Secret.
@@ -76,9 +86,9 @@ def _choose_other(value: object, field: Object) -> object:
 def postpone_schedules(value: Any, name: str = "") -> Any:
     """Return a value whose cron schedules are not due. Otherwise the time of day would decide what a test finds."""
     if isinstance(value, dict):
-        return {key: postpone_schedules(each, key) for key, each in value.items()}
+        return {key: postpone_schedules(child, key) for key, child in value.items()}
     if isinstance(value, list):
-        return [postpone_schedules(each, name) for each in value]
+        return [postpone_schedules(child, name) for child in value]
     if isinstance(value, str) and re.search("schedule|cron", name, re.IGNORECASE) and SCHEDULE.fullmatch(value):
         return f"0 {NEVER_DUE}" if value.count(" ") == 5 else NEVER_DUE
     return value

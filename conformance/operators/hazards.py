@@ -1,4 +1,10 @@
-"""Known hazards: properties that a release of Kubernetes violates under certain conditions, and the conditions of each fault."""
+"""Known hazards: properties that released Kubernetes is known to violate under certain conditions.
+
+For example, Kubernetes does not fence a former leader, so its late writes can do harm. `kubeproof conform` must tell such known
+flaws from new ones. A `Hazard` lists the conditions under which its violation is expected, such as `former-leader` or
+`stale-cache`, and `OF_FAULTS` says which conditions each injected fault creates. Under any other fault, the same violation is a
+failure.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Whether the runs without a fault show that the operator works. One that never gets far withstands every fault."""
+"""Detects an operator that does not really work in the test cluster, so that it cannot pass vacuously.
+
+An operator that is stuck, for example because it cannot reach its database, ends in the same state under every fault. So the
+fault-free runs of `kubeproof operator` are searched for two warning signs, called doubts: a custom resource that never becomes
+Ready (`never_ready`), and connection errors that persist in the log or in a status (`never_connects`).
+"""
 
 from __future__ import annotations
 
@@ -47,15 +52,15 @@ def list_doubts(plan: Plan, reference: Reference, samples: Sequence[Record]) -> 
 
 
 def _find_unready(plan: Plan, reference: Reference, record: Record) -> Iterator[Finding]:
-    """Yield the custom objects that should become ready, and are so after no step."""
+    """Yield a finding for each custom object that should become ready, but is not ready after any step."""
     observer = Observer(reference.random_names, reference.literal)
     for write in record.writes:
         observer.follow(write)
     # Without a condition, only its definition tells that an object should get one. Another controller may be in charge of it.
     announced = _list_kinds_with_ready_column(plan)
     watched = {resource for _, resource in record.observed}
-    of_user = [write for write in record.writes if write.actor == USER and write.key.resource in watched]
-    awaited = {write.key for write in of_user if subject_of(write)["kind"] in announced}
+    user_writes = [write for write in record.writes if write.actor == USER and write.key.resource in watched]
+    awaited = {write.key for write in user_writes if subject_of(write)["kind"] in announced}
     problems: dict[str, str] = {}
     ready = set()
     for key, value in _list_custom_objects(record):
@@ -101,7 +106,7 @@ def _find_failed_connection(record: Record) -> Iterator[Finding]:
 
 
 def _list_custom_objects(record: Record) -> Iterator[tuple[Key, Object]]:
-    """Yield those of each converged state."""
+    """Yield the custom objects of each converged state."""
     for state in filter(None, record.states):
         for key, value in state.items():
             if value and value["apiVersion"].rpartition("/")[0] not in BUILT_IN_GROUPS:
@@ -123,7 +128,9 @@ def _list_kinds_with_ready_column(plan: Plan) -> set[str]:
 def _find_ready(value: Object) -> Object | None:
     match value:
         case {"status": {"conditions": [*conditions]}}:
-            return next((each for each in conditions if isinstance(each, dict) and each.get("type") == "Ready"), None)
+            return next(
+                (condition for condition in conditions if isinstance(condition, dict) and condition.get("type") == "Ready"), None
+            )
     return None
 
 

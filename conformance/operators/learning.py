@@ -1,4 +1,12 @@
-"""The campaign of an operator: it learns the expected states from runs without faults, and compares each test with them."""
+"""The campaign of `kubeproof operator`: differential testing of runs with faults against runs without.
+
+An operator comes with no specification. So this subclass of `Campaign` learns the expected state after each step from
+fault-free runs (reference.py), and the oracles compare each test with it.
+
+A few samples can miss harmless variation, such as a random value or a slow timer. So when a test reaches an unexpected state, a
+fault-free *control run* goes up to the same step. If that differs, too, it becomes another sample, and the failures are checked
+again.
+"""
 
 from __future__ import annotations
 
@@ -35,8 +43,10 @@ class OperatorCampaign(Campaign):
         options = self.options
         file = self.plan.file
         words = ["kubeproof", "operator", f"./{file}" if file.startswith("-") else file, "--replay", str(case)]
-        words += ["--service-account", options.service_account] if options.service_account else []
-        words += ["--patience", f"{options.patience_s:g}"] if options.patience_s != PATIENCE_S else []
+        if options.service_account:
+            words += ["--service-account", options.service_account]
+        if options.patience_s != PATIENCE_S:
+            words += ["--patience", f"{options.patience_s:g}"]
         return [*words, *options.surroundings.as_arguments(), "--", *self.operator.command]
 
     def list_doubts(self) -> list[Finding]:
@@ -67,10 +77,12 @@ class OperatorCampaign(Campaign):
         if not outcome.is_clean and not is_starved(outcome.record):
             oracles = Oracles(self.plan.steps, self.reference)
             findings, notes = oracles.check(outcome.record, outcome.broken)
-            findings += [other for each in findings if each.id in self.plan.accepted for other in oracles.behind(each)]
-        accepted = {each.id: each.effect for each in findings if each.id in self.plan.accepted}
+            findings += [other for finding in findings if finding.id in self.plan.accepted for other in oracles.behind(finding)]
+        accepted = {finding.id: finding.effect for finding in findings if finding.id in self.plan.accepted}
         denied: Sequence[Denied] = outcome.record.denied
-        return [each for each in findings if each.id not in accepted], Pass(notes, [*accepted.items()], denied, outcome.followers)
+        return [finding for finding in findings if finding.id not in accepted], Pass(
+            notes, [*accepted.items()], denied, outcome.followers
+        )
 
     def _spoils_tests(self, finding: Finding) -> bool:
         return finding.property != NO_DENIED_REQUEST
@@ -92,21 +104,21 @@ class OperatorCampaign(Campaign):
         self._controlled = {(step, is_patient) for step, is_patient in self._controlled if step in steps}
 
     def _without_fault(self, outcome: Outcome) -> None:
-        """Use a run in which no fault has happened: a text with other digits is one more sample, anything else a failure."""
+        """Use a fault-free run. If it differs only in texts with digits, which may be random, it becomes another sample."""
         findings, _ = self._checked(outcome)
-        differences = [each for finding in findings for each in finding.differences]
-        texts = [value for each in differences for value in (each.expected, each.got)]
-        has_digits = texts and all(isinstance(each, str) and re.search(r"\d", each) for each in texts)
+        differences = [difference for finding in findings for difference in finding.differences]
+        texts = [value for difference in differences for value in (difference.expected, difference.got)]
+        has_digits = texts and all(isinstance(text, str) and re.search(r"\d", text) for text in texts)
         if has_digits and not self._misses_step(findings) and len(self.samples) < SAMPLES_MAX:
             self.samples.append(outcome.record)
             self._relearn()
         super()._without_fault(outcome)
 
     def _control(self) -> Task | None:
-        """A run without a fault, at the pace of a test, up to a step after which a test has had a wrong state.
+        """Return a fault-free run, at the pace of a test, up to a step after which some test had a wrong state.
 
-        It waits there as long as a replay. If a timer fires meanwhile, a second run shows the state before that timer: the runs
-        from which the reference is learnt wait in every step, so the timer of an earlier step may have fired in all of them.
+        It waits there as long as a replay. If a timer fires meanwhile, a second run captures the state before that timer. The
+        samples may lack this state: they wait in every step, so the timer of an earlier step may have fired in all of them.
         """
         for finding, order in self._wrong_states():
             is_patient = finding.step not in self.reference.timed
@@ -131,5 +143,10 @@ class OperatorCampaign(Campaign):
 
     def _misses_step(self, findings: Sequence[Finding], explained: Container[str] = ()) -> bool:
         """Whether the operator has not followed a step. To learn from such a run would mask that fault in all tests."""
-        differences = ((it.step or 0, each) for it in findings for each in it.differences if each.object not in explained)
-        return any(self.reference.is_outdated(step, each) for step, each in differences)
+        differences = (
+            (finding.step or 0, difference)
+            for finding in findings
+            for difference in finding.differences
+            if difference.object not in explained
+        )
+        return any(self.reference.is_outdated(step, difference) for step, difference in differences)

@@ -1,7 +1,10 @@
-"""The state of each test of a campaign, and which one to run next.
+"""The work queue of a fault-injection campaign: the status of each test, and which one to run next.
 
-A failure is reported only if it recurs. One replay confirms a group, since its other tests have shown the same effect. If that
-replay passes, nothing follows for the others, and each of them is replayed.
+A test starts as WAITING, and becomes PASSED, FAILED, or NOT_REACHED if several tries do not trigger its fault. A real process
+is not deterministic, so a failure is reported only if a replay fails, too (CONFIRMED).
+
+Failed tests with the same effect form a group, and one failing replay confirms the whole group. If that replay passes, nothing
+follows for the other tests, and each of them is replayed.
 """
 
 from __future__ import annotations
@@ -40,9 +43,10 @@ class Case(NamedTuple):
 
 
 class Pass(NamedTuple):
-    """What remains of a test that has passed. `accepted` has the id and the effect of each accepted finding.
+    """The summary that is kept of a passed test.
 
-    `hazards` has the properties that it has violated as a release of Kubernetes is known to.
+    `accepted` has the id and the effect of each accepted finding. `followers` are the possible second faults, each with its
+    distance in writes. `hazards` has the properties that it violated in a way that is known of released Kubernetes.
     """
 
     notes: Sequence[str] = ()
@@ -61,7 +65,7 @@ class Failure(NamedTuple):
 
 
 class Status(Enum):
-    """How far a test is."""
+    """The progress of a test."""
 
     WAITING = auto()
     PASSED = auto()
@@ -85,7 +89,10 @@ class Entry:
 
 
 def _seldom_has_news(case: Case) -> bool:
-    """Faults at writes in the second order run last, since a new group at the end would be replayed with idle processors."""
+    """Whether a test seldom finds a new group: it has a fault at a write, in the second order.
+
+    Such tests run last, since a group that is found at the very end is replayed while other processors are idle.
+    """
     return case.order != ORDERS[0] and len(case.faults) == 1 and case.faults[0].point is not None
 
 
@@ -101,35 +108,37 @@ class Ledger:
     def add(self, cases: Iterable[Case]) -> list[Entry]:
         """Add tests, which then wait for their turn."""
         added = [self.entries.setdefault(case, Entry(case, len(self.entries))) for case in cases]
-        self._waiting += sorted(added, key=lambda each: _seldom_has_news(each.case))
+        self._waiting += sorted(added, key=lambda entry: _seldom_has_news(entry.case))
         return added
 
     def take(self) -> Entry | None:
-        """The next test to run, if there is one now. Replays come first: they wait longest, and a limit may end the campaign."""
+        """Return the next test to run, if any. Replays come first: they wait longest, and a limit may end the campaign."""
         for id_, members in self.groups().items():
-            candidates = [each for each in members if each.status is Status.CONFIRMED or each.replays < REPLAYS]
-            is_in_doubt = id_ in self._doubted and all(each.status is Status.FAILED for each in members)
-            for each in candidates if is_in_doubt else candidates[:1]:
-                if each.status is Status.FAILED and not each.is_running:
-                    each.is_running = True
-                    return each
+            candidates = [entry for entry in members if entry.status is Status.CONFIRMED or entry.replays < REPLAYS]
+            is_in_doubt = id_ in self._doubted and all(entry.status is Status.FAILED for entry in members)
+            if not is_in_doubt:
+                candidates = candidates[:1]  # The simplest test stands for its group.
+            for entry in candidates:
+                if entry.status is Status.FAILED and not entry.is_running:
+                    entry.is_running = True
+                    return entry
         while self._waiting:
-            each = self._waiting.popleft()
-            if each.status is Status.WAITING and not each.is_running:
-                each.is_running = True
-                return each
+            entry = self._waiting.popleft()
+            if entry.status is Status.WAITING and not entry.is_running:
+                entry.is_running = True
+                return entry
         return None
 
     def groups(self) -> dict[str, list[Entry]]:
-        """The failed tests by the id of their effect, the simplest first."""
+        """Return the failed tests by the id of their effect, the simplest first."""
         found: dict[str, list[Entry]] = {}
-        for each in sorted(self._failed.values(), key=lambda each: each.rank):
-            assert each.failure
-            found.setdefault(each.failure.findings[0].id, []).append(each)
+        for entry in sorted(self._failed.values(), key=lambda entry: entry.rank):
+            assert entry.failure
+            found.setdefault(entry.failure.findings[0].id, []).append(entry)
         return found
 
     def replayed(self, entry: Entry) -> None:
-        """Record that a failed test has been replayed, before its outcome is."""
+        """Count a replay of a failed test. Call this before recording the replay's outcome."""
         assert entry.failure
         entry.replays += 1
         self._doubted.add(entry.failure.findings[0].id)
@@ -150,7 +159,7 @@ class Ledger:
             self._failed[entry.case] = entry
 
     def undecided(self, entry: Entry) -> None:
-        """Record that a test has shown nothing, and run it again unless it has had its tries."""
+        """Record that a run was inconclusive, and queue the test again unless its tries are used up."""
         entry.tries += 1
         entry.status = Status.WAITING if entry.tries < TRIES else Status.NOT_REACHED
         entry.failure = None
@@ -158,5 +167,5 @@ class Ledger:
         self._waiting.appendleft(entry)
 
     def having(self, *statuses: Status) -> list[Entry]:
-        """The tests with one of these statuses."""
-        return [each for each in self.entries.values() if each.status in statuses]
+        """Return the tests with one of these statuses."""
+        return [entry for entry in self.entries.values() if entry.status in statuses]

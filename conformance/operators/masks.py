@@ -1,7 +1,11 @@
-"""The state that is expected after a step, learnt from fault-free runs, and how another state differs from it.
+"""Learns the expected cluster state after a step from fault-free runs of an operator, and diffs other states against it.
 
-What differs between those runs is masked, as narrowly as possible: a masked value must still be there, the rest of its text must
-be the same, and its copies in other objects must agree with it.
+Even correct runs differ, in generated passwords, ids or counters. A field that varies between the fault-free runs therefore
+gets a *mask*, which describes its allowed values. For example, `token=a81f` and `token=7c02` give the pattern `token=(.+)`.
+
+Masks are as narrow as possible, so that they hide few bugs. A masked value must still be present, the rest of its text must
+match, and its copies in other objects must agree with it, like a password in a Secret and in a URL. reference.py keeps one
+`Expected` for each step.
 """
 
 from __future__ import annotations
@@ -20,11 +24,11 @@ Place = tuple[str, Path]
 """The name of an object, and a field of it."""
 
 VOTERS = 3
-"""The runs that decide how many objects are expected. They have the same order of the built-in controllers."""
+"""The number of runs whose majority decides how many objects are expected. They have the same order of controllers."""
 GAPS_MAX = 4
-"""The time to match a pattern grows with the length of the text to the power of its gaps."""
+"""The most wildcards in a line of a pattern. Matching time grows with the text's length to the power of their number."""
 RANDOM_MIN = 6
-"""Shorter texts are equal by chance."""
+"""The shortest value that can count as copied. Shorter texts may be equal by chance."""
 DIGESTS = ("", "sha256", "sha1", "md5")
 """How a value may be contained in another: as it is, or as the start of a checksum."""
 COUNTER = re.compile(
@@ -38,27 +42,27 @@ _PIECE = re.compile(r"[\w+/]+=*(?![\w+/=])|[\w+/]+|.", re.DOTALL)
 
 
 class Mask(NamedTuple):
-    """What a field may be: one of the values that it had (None if it was absent), any number, or a text with gaps."""
+    """The allowed values of a field: those that it had (None for absent), any number, or texts that match a pattern."""
 
     values: frozenset[Value | None]
     pattern: re.Pattern[str] | None = None
 
     @classmethod
     def learnt(cls, values: Sequence[Value | None]) -> Mask:
-        """Words such as Ready and Pending, which recur, are alternatives. Other texts are random."""
-        texts = [each for each in values if isinstance(each, str) and each]
+        """Generalize from observed values. Recurring words such as Ready and Pending are alternatives; other texts are random."""
+        texts = [value for value in values if isinstance(value, str) and value]
         distinct = sorted(set(texts))
-        is_random = len(distinct) == len(texts) or len({re.sub(r"\D", "", each) for each in distinct}) > 1
+        is_random = len(distinct) == len(texts) or len({re.sub(r"\D", "", text) for text in distinct}) > 1
         return cls(frozenset(values), re.compile(_pattern(distinct)) if len(distinct) > 1 and is_random else None)
 
     def admits(self, value: Value | None) -> bool:
         """Whether a fault-free run could have this value."""
-        if type(value) in (int, float) and sum(type(each) in (int, float) for each in self.values) > 1:
+        if type(value) in (int, float) and sum(type(known) in (int, float) for known in self.values) > 1:
             return True
         return value in self.values or bool(self.random_parts(value))
 
     def random_parts(self, value: Value | None) -> tuple[str, ...]:
-        """What fills the gaps of the pattern; nothing if the value does not match."""
+        """Return the parts of a value that match the pattern's wildcards, or () if it does not match."""
         found = self.pattern and isinstance(value, str) and self.pattern.fullmatch(value)
         return found.groups() if found else ()
 
@@ -82,13 +86,17 @@ class Difference(NamedTuple):
         is_status = self.path[0] == "status"
         if is_status and "conditions" in self.path and (key == "message" or key.endswith("Time")):
             return True
-        is_count = all(each is None or str(each).isdecimal() for each in (self.expected, self.got))
+        is_count = all(value is None or str(value).isdecimal() for value in (self.expected, self.got))
         is_counter = (is_status or self.path[0] == "metadata") and is_count and bool(COUNTER.search(key))
         return is_counter or (self.expected, self.got) == (EARLIER, CURRENT)
 
 
 class Shape(NamedTuple):
-    """The objects of one name: how many there may be, their fields, the masks, and the maps and lists that have random keys."""
+    """The expectation for the objects with one normalized name, such as the pods of a ReplicaSet.
+
+    It has their allowed numbers, their fields and the masks. `fixed_keys` has the stable keys of each map or list that also has
+    random ones.
+    """
 
     counts: frozenset[int]
     objects: Sequence[Fields]
@@ -103,31 +111,32 @@ class Shape(NamedTuple):
         of most of the first runs, or that of a `timed` one, which has ended before or after a slow timer.
         """
         counts = frozenset({mode(map(len, samples[:VOTERS])), *map(len, timed)})
-        present = [each for each in (*samples, *timed) if each and len(each) in counts]
+        present = [run for run in (*samples, *timed) if run and len(run) in counts]
         shape = cls(counts, max(present, key=len, default=()), {}, _fixed_keys(present))
         masks = {}
-        is_even = len(counts - {0}) == 1
+        has_fixed_count = len(counts - {0}) == 1
         for path in {path for sample in present for fields in sample for path in fields if not shape._has_random_key(path)}:
             values = [[fields.get(path) for fields in sample] for sample in present]
-            if len({frozenset(Counter(each).items() if is_even else each) for each in values}) > 1:
-                masks[path] = Mask.learnt([value for each in values for value in dict.fromkeys(each)])
+            # Runs are compared as multisets of values, or as sets if their numbers of objects may differ.
+            if len({frozenset(Counter(run).items() if has_fixed_count else run) for run in values}) > 1:
+                masks[path] = Mask.learnt([value for run in values for value in dict.fromkeys(run)])
         return shape._replace(masks=masks)
 
     def differences(self, name: str, objects: Sequence[Fields]) -> Iterator[Difference]:
-        """Compare each object with the most similar expected one."""
+        """Yield the differences, after pairing each object greedily with the most similar expected one."""
         if len(objects) not in self.counts:
             yield Difference(name, (), min(self.counts, key=lambda count: abs(count - len(objects))), len(objects))
             return
         pairs = [
-            (one, other, [*self._of_fields(name, expected, got)])
-            for one, expected in enumerate(self.objects)
-            for other, got in enumerate(objects)
+            (expected_index, actual_index, [*self._of_fields(name, expected, got)])
+            for expected_index, expected in enumerate(self.objects)
+            for actual_index, got in enumerate(objects)
         ]
         pairs.sort(key=lambda pair: len(pair[2]))
         while pairs:
-            one, other, found = pairs[0]
+            expected_index, actual_index, found = pairs[0]
             yield from found
-            pairs = [pair for pair in pairs if pair[0] != one and pair[1] != other]
+            pairs = [pair for pair in pairs if pair[0] != expected_index and pair[1] != actual_index]
 
     def _of_fields(self, name: str, expected: Fields, got: Fields) -> Iterator[Difference]:
         for path in sorted({path for path, _ in expected.items() ^ got.items()}):
@@ -137,7 +146,10 @@ class Shape(NamedTuple):
                 yield Difference(name, path, expected.get(path), got.get(path))
 
     def _has_random_key(self, path: Path) -> bool:
-        return any(path[: len(at)] == at and path != at and path[len(at)] not in keys for at, keys in self.fixed_keys.items())
+        return any(
+            path[: len(parent)] == parent and path != parent and path[len(parent)] not in keys
+            for parent, keys in self.fixed_keys.items()
+        )
 
 
 class Copy(NamedTuple):
@@ -150,7 +162,7 @@ class Copy(NamedTuple):
 
 
 class Expected(NamedTuple):
-    """The state after a step."""
+    """The expected state after one step."""
 
     shapes: Mapping[str, Shape]
     copies: Sequence[Copy] = ()
@@ -159,11 +171,14 @@ class Expected(NamedTuple):
     def learnt(cls, samples: Sequence[State], timed: Sequence[State] = ()) -> Expected:
         """Learn from the states of fault-free runs after the same step."""
         names = sorted({name for sample in (*samples, *timed) for name in sample})
-        found = cls({name: Shape.learnt(*([_named(each, name) for each in runs] for runs in (samples, timed))) for name in names})
+        shapes = {}
+        for name in names:
+            shapes[name] = Shape.learnt([_named(run, name) for run in samples], [_named(run, name) for run in timed])
+        expected = cls(shapes)
         # Of two fields that agree, the one with less text around the value is taken for the original.
         patterns = sorted(
             (len(mask.pattern.pattern), place, mask.pattern.groups)
-            for place, mask in found.masks()
+            for place, mask in expected.masks()
             if mask.pattern and place[1][-1] != ORDER
         )
         gaps = {place: count for _, place, count in patterns}
@@ -173,15 +188,17 @@ class Expected(NamedTuple):
             for part in range(gaps[source])
             for digest in DIGESTS
         )
-        return found._replace(copies=[each for each in candidates if all(found._agrees(each, run) for run in (*samples, *timed))])
+        return expected._replace(
+            copies=[copy for copy in candidates if all(expected._agrees(copy, run) for run in (*samples, *timed))]
+        )
 
     def masks(self) -> Iterator[tuple[Place, Mask]]:
-        """All masks of fields."""
+        """Yield each masked field with its mask."""
         for name, shape in self.shapes.items():
             yield from (((name, path), shape.masks[path]) for path in sorted(shape.masks))
 
     def described(self) -> Iterator[str]:
-        """Everything that is masked, in words."""
+        """Yield a line of text for everything that is masked."""
         yield from (f"{name}: {shown(path)}" for (name, path), _ in self.masks())
         for name, shape in self.shapes.items():
             yield from (f"{name}: random keys of {shown(path)}" for path in shape.fixed_keys)
@@ -189,25 +206,25 @@ class Expected(NamedTuple):
                 yield f"{name}: there are {' or '.join(map(str, sorted(shape.counts)))}, before and after a slow timer"
 
     def differences(self, state: State) -> list[Difference]:
-        """All differences that no mask admits."""
+        """Return the differences of a state that no mask admits."""
         found: list[Difference] = []
         for name in {*self.shapes, *state}:
             shape = self.shapes.get(name) or Shape.learnt([_named({}, name)], ())
             found += shape.differences(name, _named(state, name))
-        wrong = {each.object for each in found if not each.is_harmless}
+        wrong = {difference.object for difference in found if not difference.is_harmless}
         for copy in self.copies:
             (name, path) = copy.source
             (other, _) = copy.target
             if not wrong & {name, other} and not self._agrees(copy, state):
                 found.append(Difference(*copy.target, "", "", f"{shown(path)} of {name}"))
                 wrong.add(other)
-        return sorted(found, key=lambda each: each[:2])
+        return sorted(found, key=lambda difference: difference[:2])
 
     def _agrees(self, copy: Copy, state: State) -> bool:
         (name, path) = copy.source
         (other, other_path) = copy.target
         parts = [self.shapes[name].masks[path].random_parts(fields.get(path)) for fields in state.get(name, ())]
-        texts = [_digested(each[copy.part], copy.digest) for each in parts if each and len(each[copy.part]) >= RANDOM_MIN]
+        texts = [_digested(groups[copy.part], copy.digest) for groups in parts if groups and len(groups[copy.part]) >= RANDOM_MIN]
         targets = [str(fields.get(other_path)) for fields in state.get(other, ())]
         return bool(targets) and all(any(text in target for text in texts) for target in targets)
 
@@ -227,7 +244,7 @@ def _digested(text: str, digest: str) -> str:
 
 
 def _fixed_keys(samples: Sequence[Sequence[Fields]]) -> dict[Path, frozenset[str]]:
-    """The maps and lists in which each run has keys of its own, each with its other keys."""
+    """Find the maps and lists in which every run has a key that no other has. Return the remaining keys of each."""
     runs = [{path[:end] for fields in sample for path in fields for end in range(1, len(path) + 1)} for sample in samples]
     counts = Counter(path for run in runs for path in run)
     parents = Counter(parent for run in runs for parent in {path[:-1] for path in run if counts[path] == 1})
@@ -239,13 +256,24 @@ def _fixed_keys(samples: Sequence[Sequence[Fields]]) -> dict[Path, frozenset[str
 
 
 def _pattern(texts: Sequence[str]) -> str:
-    """A regular expression for what the texts have in common, with a gap for the words in which they differ."""
+    """Return a regular expression for what the texts have in common, with a wildcard (gap) where they differ.
+
+    Texts are aligned by lines if they have equally many, else by words. Failing that, only a common prefix and suffix are kept.
+    """
     lines = [text.split("\n") for text in texts]
     if len(set(map(len, lines))) == 1 and len(lines[0]) > 1:
-        patterns = [_pattern(each) if len(set(each)) > 1 else re.escape(each[0]) for each in zip(*lines, strict=True)]
+        patterns = [
+            _pattern(variants) if len(set(variants)) > 1 else re.escape(variants[0]) for variants in zip(*lines, strict=True)
+        ]
         # Random lines in a row are one value, such as a certificate, whose next one may have a line more.
-        runs = ((pattern, [*run]) for pattern, run in groupby(patterns))
-        return "\n".join(each for pattern, run in runs for each in ([_LINES] if pattern == _GAP and run[1:] else run))
+        merged: list[str] = []
+        for pattern, group in groupby(patterns):
+            repeats = [*group]
+            if pattern == _GAP and len(repeats) > 1:
+                merged.append(_LINES)
+            else:
+                merged += repeats
+        return "\n".join(merged)
     pieces = [_PIECE.findall(text) for text in texts]
     if len(set(map(len, pieces))) == 1:
         columns = [*zip(*pieces, strict=True)]
@@ -256,11 +284,11 @@ def _pattern(texts: Sequence[str]) -> str:
             (gap, [column for _, column in run]) for gap, run in groupby(zip(joined, columns, strict=True), lambda it: it[0])
         ]
         if sum(gap for gap, _ in parts) <= GAPS_MAX:
-            spelled = [(gap, ["".join(each) for each in zip(*run, strict=True)]) for gap, run in parts]
-            return "".join(_gap(each) if gap else re.escape(each[0]) for gap, each in spelled)
+            spelled = [(gap, ["".join(words) for words in zip(*run, strict=True)]) for gap, run in parts]
+            return "".join(_gap(variants) if gap else re.escape(variants[0]) for gap, variants in spelled)
     start = _common(pieces)
-    end = _common([each[len(start) :][::-1] for each in pieces])[::-1]
-    middles = ["".join(each[len(start) : len(each) - len(end)]) for each in pieces]
+    end = _common([words[len(start) :][::-1] for words in pieces])[::-1]
+    middles = ["".join(words[len(start) : len(words) - len(end)]) for words in pieces]
     return re.escape("".join(start)) + _gap(middles) + re.escape("".join(end))
 
 
@@ -269,5 +297,5 @@ def _common(pieces: Iterable[Sequence[str]]) -> list[str]:
 
 
 def _gap(texts: Sequence[str]) -> str:
-    is_text = all(each.isprintable() for each in texts)
+    is_text = all(text.isprintable() for text in texts)
     return _GAP if is_text else _LINES

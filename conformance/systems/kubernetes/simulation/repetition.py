@@ -1,4 +1,12 @@
-"""Makes the Run of a cluster again whose clients were outside its world, with the same clients."""
+"""Replays a session of `kubeproof serve --masters` from its trace, for `kubeproof replay`.
+
+A seed alone does not determine such a session, because real clients took part (live.py). This module starts the same simulated
+cluster and repeats each recorded client action at its recorded time. The caller compares the new trace with the old one, line
+by line.
+
+A trace may have placeholders instead of confidential values. A difference that could result from them ends the replay as
+inconclusive, and not as a mismatch.
+"""
 
 from __future__ import annotations
 
@@ -24,18 +32,18 @@ Args = TypeVar("Args", Call, Close)
 
 
 class Recorded(LineSink, Protocol):
-    """Takes the lines of a Run, and has the events of the first one."""
+    """Compares the lines of a new trace with the original, and lets the replay read ahead in the original."""
 
     def ahead(self) -> Iterator[Event]: ...
 
 
 def has_clients(options: Mapping[str, object]) -> bool:
-    """Whether the header is that of such a Run."""
+    """Whether a header is that of a session with external clients."""
     return "begin_s" in options
 
 
 def remake(plan: Plan, options: Mapping[str, object]) -> Callable[[Limits, Any], None]:
-    """A function that writes the Run again. Raises InvalidInput."""
+    """Return a function that replays the session and writes its trace again. Raises InvalidInput."""
     try:
         live = msgspec.convert(options, Live)
     except msgspec.ValidationError as error:
@@ -46,7 +54,7 @@ def remake(plan: Plan, options: Mapping[str, object]) -> Callable[[Limits, Any],
 
 
 class _WithPlaceholders:
-    """Passes on the recorded line in the place of a new one, if they differ only in what the Run hides."""
+    """A sink that substitutes the recorded line for a new one if they differ only in redacted values."""
 
     def __init__(self, file: Recorded) -> None:
         self._file = file
@@ -54,7 +62,7 @@ class _WithPlaceholders:
         self._has_placeholders = False
 
     def ahead(self) -> Iterator[Event]:
-        """The recorded events."""
+        """Return the recorded events."""
         return self._ahead
 
     def write(self, line: bytearray, /) -> None:
@@ -78,7 +86,7 @@ def _agrees(recorded: Any, new: Any) -> bool:
     if isinstance(recorded, dict) and isinstance(new, dict):
         if "auditID" in recorded:
             new = _without_omitted(new, recorded)
-        return recorded.keys() == new.keys() and all(_agrees(each, new[key]) for key, each in recorded.items())
+        return recorded.keys() == new.keys() and all(_agrees(value, new[key]) for key, value in recorded.items())
     if isinstance(recorded, list) and isinstance(new, list):
         return len(recorded) == len(new) and all(map(_agrees, recorded, new))
     if isinstance(recorded, str) and isinstance(new, str) and PLACEHOLDER.match(recorded):
@@ -88,15 +96,18 @@ def _agrees(recorded: Any, new: Any) -> bool:
 
 
 def _without_omitted(new: dict[str, Any], recorded: dict[str, Any]) -> dict[str, Any]:
-    """An audit event has no object that was sent in protobuf, and the Run has that in JSON. It has no schemas either."""
-    kept = {key: each for key, each in new.items() if key in recorded or key not in ("requestObject", "responseObject")}
+    """Drop the bodies of a new audit event that the recorded one lacks.
+
+    The original has no schemas, and no object that was sent in protobuf. The replay sends such an object as JSON.
+    """
+    kept = {key: value for key, value in new.items() if key in recorded or key not in ("requestObject", "responseObject")}
     if "requestObject" in new.keys() - recorded.keys() and "objectRef" in new:
-        kept["objectRef"] = {key: each for key, each in new["objectRef"].items() if key != "resourceVersion"}
+        kept["objectRef"] = {key: value for key, value in new["objectRef"].items() if key != "resourceVersion"}
     return kept
 
 
 def _repeat(plan: Plan, live: Live, limits: Limits, file: Recorded) -> None:
-    """Do what clients have done. A Run without an end is that of a server that was killed."""
+    """Repeat the clients' actions. A trace without a final `stop` is that of a server that was killed."""
     cluster = LiveCluster(plan, live, file)
     for event in file.ahead():
         if event.action not in (CALL, CLOSE, STOP):
@@ -133,6 +144,6 @@ def _body(call: Call) -> bytes:
 
 
 def _ignore(response: Response) -> None:
-    """Take what nobody waits for, so that it does not stay in memory."""
+    """Discard the events of a watch, which no client reads, so that they do not pile up in memory."""
     if isinstance(watch := response.body, RemoteWatch):
         watch.notify = watch.pending.clear

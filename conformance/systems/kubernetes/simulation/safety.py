@@ -1,4 +1,11 @@
-"""Checks the rules of rules/ on the writes that etcd applies in a simulated cluster, and on the calls to its cloud."""
+"""The safety monitor of a cluster simulation: checks the rules of rules/ on each committed write and cloud call.
+
+The rules need a single history of writes, each with the request that caused it. But a simulated cluster has several API servers
+and etcd members, and requests can time out. So the monitor notes each transaction that an API server proposes, and matches it
+with the change when the first etcd member applies that.
+
+It also tells the rules how stale a cache and how skewed a clock may be, so that they tolerate what the faults explain.
+"""
 
 from __future__ import annotations
 
@@ -27,12 +34,14 @@ from kubeproof.impl.store.requests import PutRequest, TxnRequest
 RULES = rules_with(CLOUD, FLAGS, BODIES, REFERENCE)
 LAG_S = 60
 """No fault delays a cache for longer."""
-FRESH_S, CLOUD_LAG_S = 11, 31
-"""A leader may act for so long on what it has read: 7 s, and a timeout. A read of the cloud may already be 20 s old."""
+FRESH_S = 11
+"""How long a leader may act on what it has read: 7 s, plus a request timeout."""
+CLOUD_LAG_S = 31
+"""The same for a read of the cloud, which may already be 20 s old."""
 
 
 class Safety:
-    """`checked` has the properties that a write could have violated, and `violations` the first violation of each."""
+    """The monitor. `checked` has the properties that some write could have violated, `violations` the first violation of each."""
 
     def __init__(self, cluster: Cluster) -> None:
         schedulers = tuple(profile.scheduler_name for profile in cluster.options.flags.scheduler.profiles)
@@ -79,7 +88,7 @@ class Safety:
             self._routes_read_at = self.history.now - TIMEOUT_S
 
     def take_store(self, store: Store) -> None:
-        """Check the changes that a member of etcd is the first to have. A restore skips revisions."""
+        """Check the changes that this etcd member has applied before any other. Revisions may jump after a restore."""
         if store.revision <= self.revision and len(self._cluster.cloud.changes) == self._cloud_calls:
             return
         self.catch_up()
@@ -88,7 +97,7 @@ class Safety:
         self.revision = max(self.revision, store.revision)
 
     def catch_up(self) -> None:
-        """Let the history have the present time and cloud, and check the calls that the cloud has got meanwhile."""
+        """Update the history's time and cloud state, and check the calls that the cloud has received meanwhile."""
         cluster = self._cluster
         history = self.history
         now = history.now = cluster.options.begin_s + cluster.world.now_ms / 1000
@@ -104,7 +113,7 @@ class Safety:
         history.read = bisect_right(self._times, now - FRESH_S)
 
     def take_clocks(self) -> None:
-        """Note how wrong the times in objects may be. Writer and reader may err in opposite directions."""
+        """Update the bound on clock skew. The clocks of writer and reader may be off in opposite directions."""
         now = self._cluster.options.begin_s + self._cluster.world.now_ms / 1000
         error_s = max(abs(process.machine.wall - now) for process in self._cluster.connections.processes.values())
         self.history.skew_s = max(self.history.skew_s, TIMEOUT_S + 2 * error_s)

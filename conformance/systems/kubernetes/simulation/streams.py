@@ -1,4 +1,9 @@
-"""The watches of a component as a watch recording (docs/checking-kubernetes.md)."""
+"""Logs the watch events that a simulated component receives, in the format of recorded watches.
+
+That format (docs/checking-kubernetes.md) has LIST, WATCH and EVENT lines, and is the one that `kubeproof record` writes for a
+real cluster. recording.py adds these lines to a simulation's trace, so that the same checker can verify what each informer
+observed.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +21,7 @@ SELECTORS = "fieldSelector", "labelSelector"
 
 
 class Streams:
-    """Each line is given to `write`. The initial events of a watch are a list."""
+    """Converts the watch events of one component to lines for `write`. The initial events of a watch become a LIST."""
 
     def __init__(self, component: Component, write: Callable[[dict[str, Any]], object]) -> None:
         self._component = component
@@ -28,7 +33,7 @@ class Streams:
     def take(self, request: Any, message: Events) -> None:
         """Take the next events of a watch."""
         resource = request.path.rpartition("/")[2]
-        if resource not in RESOURCES or any(each in request.query for each in SELECTORS):
+        if resource not in RESOURCES or any(selector in request.query for selector in SELECTORS):
             return
         component = self._component
         key = component.connection, message.sender, message.number
@@ -41,7 +46,7 @@ class Streams:
                 continue
             metadata = event.object["metadata"]
             if event.type == "BOOKMARK" and INITIAL_EVENTS_END.keys() <= metadata.get("annotations", {}).keys():
-                items = [each.object for each in self._initial.pop(key, [])]
+                items = [initial.object for initial in self._initial.pop(key, [])]
                 version = metadata["resourceVersion"]
                 self._write({"kind": "LIST", **base, "param_resourceVersion": "", "resourceVersion": version, "items": items})
                 self._begin(key, base, version)
