@@ -1,4 +1,8 @@
-"""Whether Kubernetes allows the violation of a property, and what to do about it."""
+"""The advice that is shown to an administrator with each violation found in logs.
+
+Not every violation is a bug: Kubernetes allows, for example, that a paused leader acts for a moment after it was replaced. So
+each text says whether Kubernetes allows the violation, and what to do about it.
+"""
 
 from __future__ import annotations
 
@@ -73,7 +77,9 @@ _ADVICE = {
 
 
 def advice_on(property_: str) -> str:
-    """Return a few sentences."""
+    """Return the advice for the id of a violated property."""
     if rule := all_rules().get(property_):
         return f"Kubernetes does not allow this. Its guarantee: {rule.sentence} {rule.reason} See {rule.source}"
-    return _ADVICE.get(property_) or (_WATCH if property_.startswith("watch_") else _STORE)
+    if property_ in _ADVICE:
+        return _ADVICE[property_]
+    return _WATCH if property_.startswith("watch_") else _STORE

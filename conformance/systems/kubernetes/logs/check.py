@@ -1,4 +1,9 @@
-"""Checks the logs of a control plane."""
+"""The entry point of `kubeproof check` for the logs of a control plane.
+
+`judge_recordings` picks a reader for each file, sorts the facts of all files by resourceVersion, feeds them to the checker in
+judge.py, and has verdicts.py build the result. A single watch stream is instead checked as it arrives, so it may be live. The
+package's docstring follows one line through these stages.
+"""
 
 from __future__ import annotations
 
@@ -30,11 +35,11 @@ if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 
 IN_MEMORY = 64 << 20
-"""The bytes of sightings that do not wait on disk. The history, which takes them over, keeps as much of a long log."""
+"""How many bytes of sightings are sorted in memory before they spill to disk. The history keeps as much of a long log."""
 STEP = 500
-"""After so many facts the history forgets old versions. What it remembers must not depend on how the logs were read."""
+"""The history forgets old versions after each block. The size is fixed, so that results do not depend on how logs were read."""
 FEW_EVENTS = 5000
-"""For so few, a worker for the rules about controllers would save less time than a user notices."""
+"""Up to this many events, a worker process for the rules about controllers saves no noticeable time."""
 
 
 def judge_recordings(
@@ -57,22 +62,24 @@ def judge_recordings(
     sources = [found for path, chunks in recordings if (found := source(path, chunks, components, limits))]
     files = Sources(sources, components)
     try:
-        if [each.reader for each in sources] == [StreamReader]:
+        if [file.reader for file in sources] == [StreamReader]:
             _follow(judge, files)
         else:
             with without_collector():
                 _take_all(judge, files, jobs, limits)
     except Malformed as error:
         raise InvalidInput(*files.place(error.place), str(error)) from error
-    result = with_invariants(judged(judge, files, components), judge, files, [each.name for each in invariants])
-    return result._replace(files=[*(each.path for each in sources), *components.paths])
+    result = with_invariants(judged(judge, files, components), judge, files, [invariant.name for invariant in invariants])
+    return result._replace(files=[*(file.path for file in sources), *components.paths])
 
 
 def _rule_for(invariant: Invariant) -> Callable[[Shared], Rule]:
-    """Only invariants need the API server's kinds and CEL, which take long to import."""
+    """Return the factory of the rule for a user's invariant. Its import is deferred, since CEL and the API's kinds load
+    slowly.
+    """
     from kubeproof.conformance.systems.kubernetes.logs.rules.invariants import UsersInvariant
 
-    if invariant.name in {each.id for each in PROPERTIES} | {rule.id for rule in rules_for_logs()}:
+    if invariant.name in {built_in.id for built_in in PROPERTIES} | {rule.id for rule in rules_for_logs()}:
         raise invariant.invalid("expected another name: a built-in property has this one")
     return partial(UsersInvariant, invariant)
 
@@ -92,7 +99,7 @@ def _take_all(judge: Judge, files: Sources, jobs: int, limits: Limits) -> None:
 
 
 def _follow(judge: Judge, files: Sources) -> None:
-    """Check a single watch, which may still go on, up to the first violation."""
+    """Check a single watch, which may still be live, up to the first violation."""
     with closing(files.follow(judge.context)) as blocks:
         for facts in blocks:
             for fact in facts:

@@ -1,4 +1,9 @@
-"""Logs of Kubernetes control planes: folders, and single files."""
+"""Registers Kubernetes logs as input formats of `kubeproof check`: single files, folders, and Runs of kubernetes.
+
+Each row of FORMATS says how to recognize such an input, and hands it to check.py. A folder, such as the output of must-gather,
+is searched recursively and checked as one history. Recognition also runs for the inputs of other systems, so the readers are
+imported only inside the functions that need them.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 
 NAME = "kubernetes"
 PRINTED = (b'    "apiVersion": "', b'    "type": "ADDED"')
-"""The second line of an object or of a first event that is printed on many lines."""
+"""How the second line of a pretty-printed object or first watch event starts."""
 BINARY = re.compile(rb"[\x01-\x06\x0e-\x1a]")
 """Control codes that text does not have. Zeros prove nothing: a loss of power or a rotation leaves them in a log."""
 CONTAINS = "logs of a Kubernetes control plane: audit events, watches, etcd's events, clients' requests or ordinary logs"
@@ -44,7 +49,7 @@ def _is_ordinary(block: bytes) -> bool:
 
 
 def _accepts(block: bytes) -> bool:
-    """Audit events in a form that no reader knows get an error of their own."""
+    """Whether a block has component logs or any audit event. Events in an unknown form are accepted to get a specific error."""
     from kubeproof.conformance.systems.kubernetes.logs.readers.sources import find_audit_event
 
     return _is_ordinary(block) or find_audit_event(block) >= 0
@@ -61,11 +66,11 @@ def _judge_file(path: str, blocks: Iterator[bytes], limits: Limits, **options: A
 
 
 def _judge_folder(folder: Path, limits: Limits, **options: Any) -> Judged:
-    return _judge((each for path in _files(folder) if (each := _opened(path, folder, limits))), limits, **options)
+    return _judge((recording for path in _files(folder) if (recording := _opened(path, folder, limits))), limits, **options)
 
 
 def _opened(path: Path, folder: Path, limits: Limits) -> Recording | None:
-    """Folders, as those of must-gather, also have archives and databases, which are skipped."""
+    """Open a file of a folder. Return None for the archives and databases that folders like those of must-gather also have."""
     chunks = dropwhile(lambda chunk: not chunk.strip(b"\0"), text_blocks(str(path), limits))
     try:
         start = next(chunks, b"")
@@ -95,9 +100,9 @@ def _has_logs(recording: Recording, limits: Limits) -> bool:
 
 
 def _files(folder: Path) -> list[Path]:
-    """Those of subfolders, too, unless these are hidden."""
+    """Return the files of a folder and of its subfolders that are not hidden."""
     files = [path for path in folder.rglob("*") if path.is_file()]
-    return sorted([path for path in files if not any(each.startswith(".") for each in path.relative_to(folder).parent.parts)])
+    return sorted([path for path in files if not any(part.startswith(".") for part in path.relative_to(folder).parent.parts)])
 
 
 def _is_run(line: bytes) -> bool:

@@ -1,7 +1,11 @@
-"""The active pods of a ReplicaSet, its controller's cache and its requests in flight, in the terms of models/replica_set.py.
+"""The refinement mapping from a ReplicaSet in the failover model to models/replica_set.py.
 
-This model has no work queue for ReplicaSets: a sync may start in any state, so the key counts as always queued. A controller
-waits for its own writes, so it expects only its requests in flight.
+With it, `explore failover --refines replica_set` checks that the controller creates and deletes only what its cache and its
+expectations justify. The mapping (see ../abstraction.py) takes a snapshot of the store, the cache and the requests in flight
+before and after each step, and derives the specification's actions from the difference.
+
+This model has no work queue for ReplicaSets: a sync may start in any state, so the key counts as always queued. The controller
+waits for its own writes, so its only expectations are its requests in flight.
 """
 
 from __future__ import annotations
@@ -34,18 +38,18 @@ class Seen(NamedTuple):
 
 
 def _seen(state: State) -> Seen:
-    held = {each.collection: each.items for each in state.delays if each.task.kind == KIND}
+    delayed = {delay.collection: delay.items for delay in state.delays if delay.task.kind == KIND}
     active = [uid for uid, pod in pods_of(state).items() if is_active(pod.value)]
     (stored,) = of(state.items, KIND)
-    (cached,) = held.get(KIND) or [stored]
-    requests = [each for each in held.get("", ()) if each.key.startswith("pods/")]
+    (cached,) = delayed.get(KIND) or [stored]
+    requests = [request for request in delayed.get("", ()) if request.key.startswith("pods/")]
     return Seen(
         active,
-        [each.uid for each in held["pods"]] if "pods" in held else active,
+        [pod.uid for pod in delayed["pods"]] if "pods" in delayed else active,
         stored.value["spec"]["replicas"],
         cached.value["spec"]["replicas"],
-        sum(each.value["method"] == "POST" for each in requests),
-        [each.value["about"] for each in requests if each.value["method"] == "DELETE"],
+        sum(request.value["method"] == "POST" for request in requests),
+        [request.value["about"] for request in requests if request.value["method"] == "DELETE"],
     )
 
 
@@ -63,25 +67,25 @@ class ReplicaSet(Abstraction):
         sent = requested[: old.creations]
         pending = requested[len(arrived) :][: new.creations]
         removed = [uid for uid in old.active if uid not in new.active]
-        is_own = step.move.task.kind == KIND
-        deleted = removed if is_own else []
-        condemned = [*deleted, *new.deletions] if is_own and step.move.name != ARRIVE else []
+        is_by_controller = step.move.task.kind == KIND
+        deleted = removed if is_by_controller else []
+        condemned = [*deleted, *new.deletions] if is_by_controller and step.move.name != ARRIVE else []
         existed = [*dict.fromkeys((*old.active, *old.cached, *old.deletions))]
-        of_pods = {
+        pods_by_action = {
             "create": [uid for uid in (*arrived, *pending) if uid not in sent],
             "delete_surplus": condemned,
             "apply_creation": arrived,
             "observe": arrived,
             "reject": [uid for uid in sent if uid not in (*arrived, *pending)],
             "apply_deletion": deleted,
-            "evict": [] if is_own else removed,
+            "evict": [] if is_by_controller else removed,
             "reject_deletion": [uid for uid in old.deletions if uid not in (*deleted, *new.deletions)],
             "observe_removal": [uid for uid in old.cached if uid not in new.cached],
         }
         proposals: list[Proposal] = [
-            *[(action, {"c": CONTROLLER, "p": uid}) for action, uids in of_pods.items() for uid in uids],
-            *[("scale_up", {"x": each}) for each in range(old.replicas, new.replicas)],
-            *[("scale_down", {"x": each}) for each in range(new.replicas, old.replicas)],
+            *[(action, {"c": CONTROLLER, "p": uid}) for action, uids in pods_by_action.items() for uid in uids],
+            *[("scale_up", {"x": replica}) for replica in range(old.replicas, new.replicas)],
+            *[("scale_down", {"x": replica}) for replica in range(new.replicas, old.replicas)],
             *explain_cached_spec(old.cached_replicas, new.cached_replicas, new.replicas),
         ]
         return Explained.of(_tuples(old, existed, sent), proposals, _tuples(new, [*existed, *arrived], pending))
@@ -90,21 +94,21 @@ class ReplicaSet(Abstraction):
         return {spec.Pod: [NEW]}
 
 
-def _tuples(seen: Seen, created: list[str], creating: list[str]) -> Tuples:
-    removed = [uid for uid in created if uid not in seen.active]
+def _tuples(snapshot: Seen, created: list[str], creating: list[str]) -> Tuples:
+    removed = [uid for uid in created if uid not in snapshot.active]
     return {
-        spec.wanted: range(seen.replicas),
+        spec.wanted: range(snapshot.replicas),
         spec.created: created,
         spec.removed: removed,
         spec.creating: creating,
-        spec.deleting: seen.deletions,
+        spec.deleting: snapshot.deletions,
         spec.leads: [CONTROLLER],
         spec.queued: [()],
-        spec.sees_wanted: range(seen.cached_replicas),
-        spec.sees: [(CONTROLLER, uid) for uid in (*seen.cached, *removed)],
-        spec.sees_removed: [(CONTROLLER, uid) for uid in removed if uid not in seen.cached],
+        spec.sees_wanted: range(snapshot.cached_replicas),
+        spec.sees: [(CONTROLLER, uid) for uid in (*snapshot.cached, *removed)],
+        spec.sees_removed: [(CONTROLLER, uid) for uid in removed if uid not in snapshot.cached],
         spec.expects: [(CONTROLLER, uid) for uid in creating],
-        spec.expects_removal: [(CONTROLLER, uid) for uid in seen.deletions if uid in seen.cached],
+        spec.expects_removal: [(CONTROLLER, uid) for uid in snapshot.deletions if uid in snapshot.cached],
     }
 
 

@@ -1,6 +1,7 @@
-"""A StatefulSet on a control plane that fails, in the terms of models/stateful_set.py.
+"""The refinement mapping from a StatefulSet in the failover model to models/stateful_set.py.
 
-This model has kubelets, so the goal is checked without assuming that pods start and terminate.
+It adapts the general mapping of ../stateful_set.py for `explore failover --refines stateful_set`. This model has kubelets, so
+the liveness goal is checked without assuming that pods start and terminate.
 """
 
 from __future__ import annotations

@@ -1,7 +1,9 @@
-"""Supplies the writes of `kubeproof explore failover`.
+"""Connects a refinement mapping to the model of `kubeproof explore failover`.
 
-A state has no history, and names its pods anew at each step. So each step starts from the objects before it, and has its own
-elements, with the names from before. Specifications treat all elements alike, so these steps join to one behavior.
+A mapping (see ../abstraction.py) follows a sequence of writes. But a state of this model has no history, and symmetry reduction
+renames its pods at each step. So for each transition, `of_failover` starts a fresh mapping from the stored objects, undoes the
+renaming, and has it map the step's writes. Specifications treat all elements alike, so these separately checked steps join to
+one behavior.
 """
 
 from __future__ import annotations
@@ -30,12 +32,14 @@ class Moved(NamedTuple):
     after: State
 
 
-def of_failover(make: type[Abstraction], leaves_out: Callable[[Cluster], list[str]]) -> RefinementMap:
-    """Return the refinement mapping. The objects of a state count as created in the order of the abstraction's `kinds`."""
+def of_failover(mapping_class: type[Abstraction], leaves_out: Callable[[Cluster], list[str]]) -> RefinementMap:
+    """Return the RefinementMap for a mapping class. A state's objects count as created in the order of the class's `kinds`."""
     # Each fault of this model takes from a budget. Other moves with such an action have to happen, as when a kubelet reports that
     # a terminating pod is not ready.
-    faults_of_theorems = {fault for theorem in make.specification.theorems.values() for fault in theorem.assumptions.faults}
-    progress = make.progress._replace(unneeded=make.progress.unneeded | faults_of_theorems)
+    faults_of_theorems = {
+        fault for theorem in mapping_class.specification.theorems.values() for fault in theorem.assumptions.faults
+    }
+    progress = mapping_class.progress._replace(unneeded=mapping_class.progress.unneeded | faults_of_theorems)
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         cluster = model.system
@@ -51,21 +55,23 @@ def of_failover(make: type[Abstraction], leaves_out: Callable[[Cluster], list[st
             for renaming in filter(None, reversed(move.renamings)):
                 after = renamed_state(after, renaming.inverse)
             step = Moved(state, move, after)
-            past = [_write(None, item) for kind in make.kinds or () for item in of(state.items, kind)]
-            abstraction = make(past)
+            past = [_write(None, item) for kind in mapping_class.kinds or () for item in of(state.items, kind)]
+            abstraction = mapping_class(past)
             abstraction.resume(past, step)
             exchanges = move.effect.exchanges if move.effect else ()
-            explained = abstraction.take([_write(each.before, each.served.after) for each in exchanges if each.has_changed], step)
+            explained = abstraction.take(
+                [_write(exchange.before, exchange.served.after) for exchange in exchanges if exchange.has_changed], step
+            )
             if explained not in localized:
                 localized[explained] = abstraction.localize(explained)
             return localized[explained]
 
-        return Reading(make(()).world(), [], [*taken], translate, progress=progress)
+        return Reading(mapping_class(()).world(), [], [*taken], translate, progress=progress)
 
     def uncovered(model: Model) -> list[str]:
         return leaves_out(model.system) if isinstance(model.system, Cluster) else ["other systems than failover"]
 
-    return RefinementMap(make.specification, uncovered, read)
+    return RefinementMap(mapping_class.specification, uncovered, read)
 
 
 def _write(old: Item | None, new: Item | None) -> Write:
@@ -82,7 +88,7 @@ def other_writers(cluster: Cluster) -> list[str]:
 
 
 def beyond(cluster: Cluster, workload: str, *moves: str) -> list[str]:
-    """Name what a specification of one workload does not cover, which lacks some moves."""
+    """Return the settings of a cluster that are outside a specification which covers only `workload`, and none of `moves`."""
     if cluster.settings.workload is not WORKLOADS[workload]:
         return [f"other workloads than {workload}"]
     return other_writers(cluster) + [move for move in moves if move in cluster.settings.allowed]
@@ -90,4 +96,4 @@ def beyond(cluster: Cluster, workload: str, *moves: str) -> list[str]:
 
 def pods_of(state: State) -> dict[str, Item]:
     """Return the stored pods by their uids."""
-    return {each.uid: each for each in of(state.items, "pods")}
+    return {pod.uid: pod for pod in of(state.items, "pods")}

@@ -1,7 +1,8 @@
-"""A Deployment on a control plane that fails, with the caches of both controllers, in the terms of models/surge.py.
+"""The refinement mapping from a Deployment in the failover model to models/surge.py, which proves maxSurge.
 
-This model has no work queue for Deployments: a sync may start in any state, so the key counts as always queued. A cache is up to
-date unless the state has a delay for it.
+The general mapping in ../surge.py has to guess what the Deployment and ReplicaSet controllers have cached. This subclass reads
+it from the model's state, where a cache is up to date unless the state has a delay for it. The model has no work queue for
+Deployments: a sync may start in any state, so the key counts as always queued.
 """
 
 from __future__ import annotations
@@ -60,7 +61,7 @@ class Surge(surge.Surge):
             self._assume_observed(replica_set.uid, count)
 
     def explain_resize(self, action: str, arguments: dict[str, object]) -> Iterator[Proposal]:
-        """A sync starts from its cache, and knows what it has written itself since."""
+        """Map a resize. A sync starts from its cache, and knows what it has written itself since."""
         if self._has_resized:
             yield "observe", {}
         self._has_resized = True
@@ -68,7 +69,7 @@ class Surge(surge.Surge):
         yield action, arguments
 
     def explain_observed_size(self, _write: Write) -> Iterator[Proposal]:
-        """The state after the step tells that."""
+        """Yield nothing: `follow` reads the observed size from the state after the step."""
         yield from ()
 
     def _assume_observed(self, owner: str, count: int) -> None:
@@ -81,13 +82,15 @@ class Surge(surge.Surge):
 def _has_stale_sizes(state: State) -> bool:
     stored = of(state.items, KIND)
     caches = [
-        each.items for each in state.delays if (each.holder, each.task.kind, each.collection) == (CURRENT, "deployments", KIND)
+        delay.items
+        for delay in state.delays
+        if (delay.holder, delay.task.kind, delay.collection) == (CURRENT, "deployments", KIND)
     ]
     return any(_get_sizes(cached) != _get_sizes(stored) for cached in caches)
 
 
 def _get_sizes(replica_sets: Iterable[Item]) -> dict[str, int]:
-    return {each.uid: size(each.value) for each in replica_sets if size(each.value)}
+    return {replica_set.uid: size(replica_set.value) for replica_set in replica_sets if size(replica_set.value)}
 
 
 def _find_observed_size(state: State, replica_set: Item) -> int:
@@ -98,7 +101,7 @@ def _find_observed_size(state: State, replica_set: Item) -> int:
             continue
         if (delay.holder, delay.collection) == (CURRENT, KIND):
             observed = sum(_get_sizes(delay.items).values())
-        elif delay.is_in_flight and (creations := sum(each.key == "pods/" for each in delay.items)):
+        elif delay.is_in_flight and (creations := sum(request.key == "pods/" for request in delay.items)):
             pods = [pod for pod in of(state.items, "pods") if controller(pod.value) == replica_set.uid and is_active(pod.value)]
             observed = max(observed, len(pods) + creations)
     return observed

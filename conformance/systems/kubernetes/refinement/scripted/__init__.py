@@ -1,1 +1,6 @@
-"""How specifications view the executions of scripts: each write is explained by the stored objects and their history."""
+"""Refinement mappings for scripts, the test cases of ../../scripted/ that run impl/'s components under injected faults.
+
+With them, `kubeproof explore --refines` checks that each step of a script is allowed by a proven specification in models/.
+steps.py feeds the steps to a mapping (see ../abstraction.py), and shares.py assigns CPUs to pods for the mappings about
+capacity. Each other module is the mapping to the specification of the same name.
+"""

@@ -1,4 +1,9 @@
-"""Services and their load balancers, call by call, in the terms of models/cloud.py."""
+"""The refinement mapping from the Service controller in a script to models/cloud.py.
+
+The specification proves that no load balancer leaks, provided that its Service has a finalizer from before its creation until
+after its deletion. In a script, each API write and each call to the cloud is a step of its own. So this mapping (see
+../abstraction.py) checks their exact order, with crashes and failed calls in between.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ LEADER = {"c": USER_AGENT}
 
 
 class Balancers(Abstraction):
-    """Services by their names, which their load balancers have, too. No name may be used twice."""
+    """Identifies a Service and its load balancer by their shared name, so a script may not use a name twice."""
 
     specification = spec.cloud
     kinds = ("services",)
@@ -32,7 +37,7 @@ class Balancers(Abstraction):
     def leaves_out(self) -> list[str]:
         names = [name(write.value) for write in self.writes if write.kind == "services" and write.creates]
         is_covered = len(names) == len({*names}) and any(
-            found["spec"]["type"] == "LoadBalancer" for found in self.versions("services")
+            service["spec"]["type"] == "LoadBalancer" for service in self.versions("services")
         )
         return [] if is_covered else ["scripts without load balancers, or that use the name of a Service twice"]
 
@@ -67,7 +72,8 @@ class Balancers(Abstraction):
 
     def explain(self, write: Write) -> Iterator[Proposal]:
         key = f"{namespace(write.value)}/{name(write.value)}"
-        self._services[key], service = write.new, {"s": key}
+        self._services[key] = write.new
+        service = {"s": key}
         had_finalizer, has_finalizer = (FINALIZER in finalizers(value) for value in (write.old, write.new))
         if write.creates:
             yield "create_service", service
@@ -77,7 +83,8 @@ class Balancers(Abstraction):
             yield "add_finalizer", LEADER | service
         if had_finalizer and not has_finalizer:
             # The cloud has confirmed that there is no load balancer. If there still is one, the state shows it.
-            yield from (("delete_balancer", LEADER | service), ("remove_finalizer", LEADER | service))
+            yield "delete_balancer", LEADER | service
+            yield "remove_finalizer", LEADER | service
 
 
 BALANCERS = of_scripts(Balancers)

@@ -1,7 +1,8 @@
-"""The bindings of one scheduler, in the terms of models/conditional_binding.py.
+"""The refinement mapping from the bindings of a single scheduler to models/conditional_binding.py.
 
-Bindings of Kubernetes name no version of their node. A scheduler that is alone needs none, as it counts its own bindings: each
-must be one that a scheduler could request which has just read the node.
+That specification is a proposal: if each binding named a version of its node's load, any number of schedulers would keep within
+the node's capacity. Kubernetes' bindings name none. A lone scheduler needs none either, because it counts its own bindings. So
+the mapping (see ../abstraction.py) checks each binding as that of a scheduler which has just read the node.
 """
 
 from __future__ import annotations
@@ -49,7 +50,10 @@ class ConditionalBinding(Abstraction):
 
     def rigid(self, elements: Elements) -> Tuples:
         shares = elements[spec.Share]
-        return {spec.node: [(share, share.node) for share in shares], spec.has: [(h, unit) for h in shares for unit in h.units]}
+        return {
+            spec.node: [(share, share.node) for share in shares],
+            spec.has: [(share, unit) for share in shares for unit in share.units],
+        }
 
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
         for write in writes:
@@ -58,12 +62,14 @@ class ConditionalBinding(Abstraction):
             if pod in taken and (write.new is None or has_ended(write.new)):
                 self._deleted.add(pod)
                 self._read.discard(pod)
-                yield from (("delete", {"p": pod}), ("observe_deletion", {"s": SCHEDULER, "p": pod}))
+                yield "delete", {"p": pod}
+                yield "observe_deletion", {"s": SCHEDULER, "p": pod}
             elif not node_of(write.old) and (node := step.objects.get("nodes", node_of(write.new))):
                 share = self._shares[pod] = share_for(write.value, node, taken)
-                self._read |= {other for other, its in taken.items() if its.node == share.node}
+                self._read |= {other for other, other_share in taken.items() if other_share.node == share.node}
                 yield "read", {"s": SCHEDULER, "n": share.node}
-                yield from (("request", {"s": SCHEDULER, "p": pod, "h": share}), ("bind", {"p": pod, "h": share}))
+                yield "request", {"s": SCHEDULER, "p": pod, "h": share}
+                yield "bind", {"p": pod, "h": share}
 
 
 CONDITIONAL_BINDING = of_scripts(ConditionalBinding)

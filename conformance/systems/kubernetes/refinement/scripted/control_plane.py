@@ -1,7 +1,12 @@
-"""A ReplicaSet and the scheduler together, in the terms of models/control_plane.py.
+"""The refinement mapping from a script with a ReplicaSet and the scheduler to models/control_plane.py.
 
-Each decision is explained as that of a leader which has observed all writes. Fewer replicas take effect when all informers have
-caught up. No request of a process is applied after its crash, which is what a fencing token ensures: its successor takes over.
+That specification composes both over one store, with leaders that crash. It shows that replicas and node capacity are not
+exceeded, by having each creation and binding supply an "assignment" of a replica number and CPUs to every pod. The mapping (see
+../abstraction.py) constructs these assignments.
+
+Each decision is mapped as that of a leader which has observed all writes. A scale-down takes effect when all informers have
+caught up. In a script no request of a process is applied after its crash, which is what the specification's fencing tokens
+ensure. So a crash is mapped as a takeover by a successor.
 """
 
 from __future__ import annotations
@@ -32,11 +37,11 @@ NOWHERE = Share("", ())
 Process = tuple[str, int]
 """A role, with the number of crashes before the start."""
 Version = tuple[str, str]
-"""What happens to the pod with a UID."""
+"""A write, as (BIRTH, BINDING or REMOVAL, the UID of a pod)."""
 
 
 class Places(NamedTuple):
-    """What an assignment gives to a pod."""
+    """The replica number and the CPUs that an assignment gives to a pod."""
 
     pod: str
     replica: int
@@ -66,11 +71,9 @@ class ControlPlane(Abstraction):
         is_covered = (
             is_alone and len({*map(uid, self.versions("replicasets"))}) == 1 and any(write.change == BINDS for write in pods)
         )
-        return (
-            []
-            if is_covered and has_whole_processors(self.versions("pods"))
-            else ["scripts with other pods than those of one ReplicaSet, which are scheduled and request whole processors"]
-        )
+        if is_covered and has_whole_processors(self.versions("pods")):
+            return []
+        return ["scripts with other pods than those of one ReplicaSet, which are scheduled and request whole processors"]
 
     def state(self) -> Tuples:
         return {
@@ -101,7 +104,7 @@ class ControlPlane(Abstraction):
     def rigid(self, elements: Elements) -> Tuples:
         pods = elements[spec.Pod]
         versions = elements[spec.Version]
-        places = [(assignment, its) for assignment in elements[spec.Assignment] for its in assignment]
+        entries = [(assignment, entry) for assignment in elements[spec.Assignment] for entry in assignment]
         return {
             spec.birth: [(pod, (BIRTH, pod)) for pod in pods],
             spec.removal: [(pod, (REMOVAL, pod)) for pod in pods],
@@ -110,8 +113,8 @@ class ControlPlane(Abstraction):
             spec.sender: [(version, self._senders.get(version, (MANAGER, 0))) for version in versions],
             spec.role: [(process, process[0]) for process in elements[spec.Process]],
             spec.owned: product(pods, [OWNER]),
-            spec.replica: [(assignment, its.pod, its.replica) for assignment, its in places],
-            spec.share: [(assignment, its.pod, its.share) for assignment, its in places],
+            spec.replica: [(assignment, entry.pod, entry.replica) for assignment, entry in entries],
+            spec.share: [(assignment, entry.pod, entry.share) for assignment, entry in entries],
             spec.node: [(share, share.node) for share in elements[spec.Share]],
             spec.has: [(share, unit) for share in elements[spec.Share] for unit in share.units],
         }
@@ -120,9 +123,13 @@ class ControlPlane(Abstraction):
         for role in sorted({MANAGER, SCHEDULER} - self._leaders.keys()):
             yield from self._take_over((role, 0))
         for write in writes:
-            yield from self._of_pod(write, step) if write.kind == "pods" else self._of_replica_set(write)
+            if write.kind == "pods":
+                yield from self._of_pod(write, step)
+            else:
+                yield from self._of_replica_set(write)
         if step.name == CAUGHT_UP:
-            yield from (("scale_down", {"o": OWNER, "x": replica}) for replica in range(self._replicas, self._wanted))
+            for replica in range(self._replicas, self._wanted):
+                yield "scale_down", {"o": OWNER, "x": replica}
             self._wanted = self._replicas
         elif step.name == CRASH:
             role, crashes = self._leaders[step.process]
@@ -130,15 +137,21 @@ class ControlPlane(Abstraction):
             yield from self._take_over((role, crashes + 1))
         elif step.name == ERROR and isinstance(step.cause, Request) and step.cause.method == "POST" and step.process == MANAGER:
             pod = f"rejected {len(self._shares)}"
-            yield from (self._create(pod), ("reject", {"w": self._leaders[MANAGER], "v": (BIRTH, pod)}))
+            yield self._create(pod)
+            yield "reject", {"w": self._leaders[MANAGER], "v": (BIRTH, pod)}
 
     def _take_over(self, process: Process) -> Iterator[Proposal]:
-        self._leaders[process[0]], self._sees[process], self._awaits[process] = process, {*self._written}, {*self._written}
-        yield from (("take_over", {"w": process}), ("relist", {"w": process, "a": SERVER}))
+        role, _ = process
+        self._leaders[role] = process
+        self._sees[process] = {*self._written}
+        self._awaits[process] = {*self._written}
+        yield "take_over", {"w": process}
+        yield "relist", {"w": process, "a": SERVER}
 
     def _of_replica_set(self, write: Write) -> Iterator[Proposal]:
         self._replicas = size(write.new)
-        yield from (("scale_up", {"o": OWNER, "x": replica}) for replica in range(self._wanted, self._replicas))
+        for replica in range(self._wanted, self._replicas):
+            yield "scale_up", {"o": OWNER, "x": replica}
         self._wanted = max(self._wanted, self._replicas)
 
     def _of_pod(self, write: Write, step: Step) -> Iterator[Proposal]:
@@ -156,7 +169,8 @@ class ControlPlane(Abstraction):
             yield from self._observed((REMOVAL, pod))
 
     def _create(self, pod: str) -> Proposal:
-        self._shares[pod], self._senders[BIRTH, pod] = NOWHERE, self._leaders[MANAGER]
+        self._shares[pod] = NOWHERE
+        self._senders[BIRTH, pod] = self._leaders[MANAGER]
         return "create", {"w": self._leaders[MANAGER], "o": OWNER, "p": pod, "m": self._assignment([*self._present(), pod])}
 
     def _present(self) -> list[str]:

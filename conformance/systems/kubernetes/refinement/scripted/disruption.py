@@ -1,6 +1,9 @@
-"""A disruption budget and its pods, in the terms of models/disruption.py.
+"""The refinement mapping from a PodDisruptionBudget and its pods to models/disruption.py.
 
-The lowest places are those that are needed, and the next ones are the allowances in the stored status.
+The specification proves that evictions leave enough healthy pods. Instead of counting, it has slots, called "places", each of
+which a distinct healthy pod must "keep". The mapping (see ../abstraction.py) numbers them: first one for each of minAvailable,
+then one for each of `status.disruptionsAllowed`. So a status that allows too many disruptions has a place without a pod, and is
+rejected.
 """
 
 from __future__ import annotations
@@ -59,18 +62,23 @@ class Disruption(Abstraction):
 
     def follow(self, writes: Sequence[Write], step: Step) -> Iterator[Proposal]:
         for write in writes:
-            yield from self._of_budget(write) if write.kind == BUDGETS else self._of_pod(write, step.objects)
+            if write.kind == BUDGETS:
+                yield from self._of_budget(write)
+            else:
+                yield from self._of_pod(write, step.objects)
             for place in range(self._needed + self._allowed):
                 if place not in self._keepers and (spare := self._spare()):
                     self._keepers[place] = spare
                     yield "keep", {"p": spare, "x": place}
 
     def _spare(self) -> str:
+        """Return a healthy pod that is not being evicted and keeps no place, or ""."""
         return min(self._healthy - self._disrupted - {*self._keepers.values()}, default="")
 
     def _of_pod(self, write: Write, objects: Objects) -> Iterator[Proposal]:
         healthy = {name(pod) for pod in covered(objects, self._budgets[0]) if is_healthy(pod)}
-        yield from (("become_healthy", {"p": pod}) for pod in healthy - self._healthy)
+        for pod in healthy - self._healthy:
+            yield "become_healthy", {"p": pod}
         for pod in self._healthy - healthy:
             self._keepers = {place: keeper for place, keeper in self._keepers.items() if keeper != pod}
             yield "delete" if write.request.path.endswith("/eviction") else "fail", {"p": pod}
@@ -82,12 +90,14 @@ class Disruption(Abstraction):
         new = self._needed + self._allowed
         if write.request.path.endswith("/eviction"):
             pod = write.request.path.split("/")[-2]
+            # The eviction uses up the last allowance. The pod that kept it takes over the place of the evicted pod.
             taken = old - 1
             heir = self._keepers.pop(taken, "")
             keepers = {place: heir if keeper == pod else keeper for place, keeper in self._keepers.items()}
             self._keepers = {place: keeper for place, keeper in keepers.items() if keeper}
             self._disrupted.add(pod)
-            yield from (("read", {"s": SERVER}), ("evict", {"s": SERVER, "p": pod, "x": taken}))
+            yield "read", {"s": SERVER}
+            yield "evict", {"s": SERVER, "p": pod, "x": taken}
             return
         for place in range(new, old):
             self._keepers.pop(place, None)

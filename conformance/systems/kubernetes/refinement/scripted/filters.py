@@ -1,7 +1,8 @@
-"""The pods of all nodes, in the terms of models/filters.py.
+"""The refinement mapping from the scheduler's bindings to models/filters.py: node selection, taints, ports and anti-affinity.
 
-Each binding is explained as the decision of a scheduler that has observed everything. A pod that is created with a node must
-pass the filters, too.
+The specification has abstract relations such as `tolerates` and `repels`. The mapping (see ../abstraction.py) computes them
+from the real pods and nodes, and maps each binding as the decision of a scheduler with a current cache. A pod that is created
+with a nodeName must pass the filters, too.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from kubeproof.models import filters as spec
 
 
 class Filters(Abstraction):
-    """Pods by their UIDs, and nodes by their name with their labels and taints."""
+    """Identifies pods by UID, and nodes by name, labels and taints together, since the specification's nodes never change."""
 
     specification = spec.filters
     kinds = ("pods",)
@@ -54,11 +55,15 @@ class Filters(Abstraction):
             self._objects = step.objects
             if pod in self._bound and (write.new is None or has_ended(write.new)):
                 del self._bound[pod]
-                yield from (("remove", {"p": pod}), ("forget", {"p": pod}))
+                yield "remove", {"p": pod}
+                yield "forget", {"p": pod}
             elif not node_of(write.old) and (node := step.objects.get("nodes", node_of(write.new))):
-                place = f"{name(node)} {labels(node)} {placement.strict_taints(node)}"
-                self._pods[pod], self._nodes[place], self._bound[pod] = write.value, node, place
-                yield from (("assume", {"p": pod, "n": place}), ("bind", {"p": pod, "n": place}))
+                node_id = f"{name(node)} {labels(node)} {placement.strict_taints(node)}"
+                self._pods[pod] = write.value
+                self._nodes[node_id] = node
+                self._bound[pod] = node_id
+                yield "assume", {"p": pod, "n": node_id}
+                yield "bind", {"p": pod, "n": node_id}
 
     def fixed(self) -> Elements:
         return {spec.Taint: [*self._taints()], spec.Key: [key for node in self._nodes.values() for key in labels(node)]}
@@ -67,6 +72,7 @@ class Filters(Abstraction):
         return {repr(taint): taint for node in self._nodes.values() for taint in placement.strict_taints(node)}
 
     def rigid(self, elements: Elements) -> Tuples:
+        # As in the specification, p and q are the ids of pods, n and m those of nodes, and t is that of a taint.
         pods = [(pod, self._pods[pod]) for pod in elements[spec.Pod]]
         nodes = [(node, self._nodes[node]) for node in elements[spec.Node]]
         pairs = [(p, q, one, two) for (p, one), (q, two) in product(pods, pods)]

@@ -1,7 +1,8 @@
-"""The renewals of Leases, and a node controller that crashes, in the terms of models/nodes.py.
+"""The refinement mapping from a node lifecycle controller that may crash in a script to models/nodes.py.
 
-A node counts as evicted when it is declared unreachable. The controller is supposed to observe each renewal at once, so a stale
-cache excuses nothing.
+The specification proves that a node which renews its Lease in time is not evicted. In the mapping (see ../abstraction.py), a
+node counts as evicted when it is declared unreachable, and a restart of the controller restarts all grace periods. The
+controller is assumed to observe each renewal immediately, so a stale cache excuses nothing.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ class Nodes(Abstraction):
 
     def state(self) -> Tuples:
         return {
-            spec.leads: [()] * self._leads,
+            spec.leads: [()] if self._leads else [],
             spec.evicted: self._evicted,
             spec.silence: [(node, self._now - time) for node, time in self._heard.items()],
         }
@@ -59,7 +60,8 @@ class Nodes(Abstraction):
         if step.name == CRASH:
             yield "stop", {}
         if step.name == CRASH or not self._leads:
-            self._leads, self._heard = True, dict.fromkeys(self._heard, self._now)
+            self._leads = True
+            self._heard = dict.fromkeys(self._heard, self._now)
             yield "start", {}
         yield from super().follow(writes, step)
 
@@ -67,7 +69,8 @@ class Nodes(Abstraction):
         node = name(write.value)
         if write.kind == "leases":
             self._heard[node] = self._now
-            yield from (("renew", {"r": node}), ("observe", {"r": node}))
+            yield "renew", {"r": node}
+            yield "observe", {"r": node}
         elif condition(write.old, "Ready").get("status") != condition(write.new, "Ready").get("status") == "Unknown":
             self._evicted.add(node)
             yield "evict", {"n": node}

@@ -1,7 +1,11 @@
-"""The ReplicaSets and pods of a Deployment with the strategy Recreate, in the terms of models/rolling_update.py.
+"""The refinement mapping from a Deployment with the strategy Recreate to models/rolling_update.py.
 
-That specification waits for the pods of a reduced ReplicaSet, which only this strategy does. A pod is present until it has ended.
-Writes do not tell which size a ReplicaSet acts on, but the steps of a script do.
+The specification bounds the number of pods, terminating ones included: each pod needs a slot, called a "place", that the
+Deployment has given to its ReplicaSet. That requires waiting for the pods of a shrunk ReplicaSet, which in Kubernetes only
+Recreate does. In the mapping (see ../abstraction.py), a pod is present until it has terminated.
+
+Writes do not show which size a ReplicaSet acts on. `RollingUpdate` infers it, and `WithCache` reads it from a script's real
+cache.
 """
 
 from __future__ import annotations
@@ -34,12 +38,10 @@ class RollingUpdate(Abstraction):
         """The place of each pod that is present."""
 
     def leaves_out(self) -> list[str]:
-        strategies = {(uid(found), found["spec"]["strategy"]["type"]) for found in self.versions("deployments")}
-        return (
-            []
-            if [type_ for _, type_ in strategies] == ["Recreate"]
-            else ["scripts without exactly one Deployment that recreates"]
-        )
+        strategies = {(uid(deployment), deployment["spec"]["strategy"]["type"]) for deployment in self.versions("deployments")}
+        if [strategy for _, strategy in strategies] == ["Recreate"]:
+            return []
+        return ["scripts without exactly one Deployment that recreates"]
 
     def state(self) -> Tuples:
         return {
@@ -81,10 +83,10 @@ class RollingUpdate(Abstraction):
         elif pod in self._places and (write.new is None or has_ended(write.new)):
             del self._places[pod]
             yield "delete", {"p": pod}
+            # A ReplicaSet may delete any of its pods. One that is left in a place that was taken away moves to a free one.
             displaced = [other for other, place in self._places.items() if (self._owners[other], place) not in self._given]
-            for other, place in zip(
-                [other for other in displaced if self._owners[other] == owner], self._free(owner), strict=False
-            ):
+            siblings = [other for other in displaced if self._owners[other] == owner]
+            for other, place in zip(siblings, self._free(owner), strict=False):
                 self._places[other] = place
                 yield "rearrange", {"p": other, "x": place}
 
@@ -118,7 +120,7 @@ class WithCache(RollingUpdate):
         yield from super().follow(writes, step)
 
     def assume_observed(self, _owner: str) -> Iterator[Proposal]:
-        """The cache tells that."""
+        """Yield nothing: `follow` reads the observed size from the real cache."""
         yield from ()
 
 

@@ -1,4 +1,9 @@
-"""Divides the processors of nodes among their pods, for specifications in which a node is a set of units."""
+"""Assigns numbered CPUs of a node to its pods, for the refinement mappings about capacity.
+
+The specifications avoid arithmetic: a node is a set of units, and pods fit if their shares of these units are disjoint. So
+conditional_binding.py and control_plane.py must turn "requests 2 CPUs" into a share such as "CPUs 0 and 1 of node-a". On an
+overcommitted node the shares overlap, which the specification rejects.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,7 @@ def has_whole_processors(pods: list[Object]) -> bool:
 
 
 def share_for(pod: Object, node: Object, taken: dict[str, Share]) -> Share:
-    """Return the processors for a pod, beside those that are taken by UID. If too few are free, it gets some of the others."""
+    """Choose processors for a pod, given the shares that are `taken` by pod UID. If too few are free, it also gets used ones."""
     used = {unit for other, share in taken.items() if other != uid(pod) for unit in share.units}
     numbers = range(int(amount(at(node, "status", "allocatable", "cpu"))))
     free_first = sorted(numbers, key=lambda number: (name(node), number) in used)

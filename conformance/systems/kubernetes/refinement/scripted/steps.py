@@ -1,4 +1,9 @@
-"""Supplies the writes of scripts. One abstraction follows an execution from the empty store to its end."""
+"""Connects a refinement mapping to scripts, the system `scripted`.
+
+An explored state of a script is just a choice of faults, and a position in the execution with these faults. So `of_scripts`
+runs one mapping (see ../abstraction.py) along each execution, from the empty store to its end, caches the mapped steps, and
+looks up each explored transition by its position.
+"""
 
 from __future__ import annotations
 
@@ -16,13 +21,15 @@ from kubeproof.conformance.systems.kubernetes.scripted.execution import CAUGHT_U
 from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, Position
 
 
-def of_scripts(make: type[Abstraction]) -> RefinementMap:
-    """Return the refinement mapping. The abstraction is made with the writes of the execution without faults."""
+def of_scripts(mapping_class: type[Abstraction]) -> RefinementMap:
+    """Return the RefinementMap for a mapping class, whose instances know in advance the writes of the execution without
+    faults.
+    """
 
     def leaves_out(model: Model) -> list[str]:
         if not isinstance(model.system, Executions):
             return ["other systems than scripted"]
-        return make(_writes(model.system)).leaves_out()
+        return mapping_class(_writes(model.system)).leaves_out()
 
     def read(model: Model, taken: Iterable[Transition]) -> Reading:
         executions = model.system
@@ -32,20 +39,21 @@ def of_scripts(make: type[Abstraction]) -> RefinementMap:
 
         @cache
         def follow(faults: tuple[Fault, ...]) -> list[Abstract]:
-            return [*_translate(make(writes), [*setup, *executions.steps(faults)])]
+            return [*_translate(mapping_class(writes), [*setup, *executions.steps(faults)])]
 
         def translate(step: Transition) -> Abstract:
             after = step[3].state
             assert isinstance(after, Position)
             return follow(after.faults)[len(setup) + after.steps - 1]
 
+        # The setup is not explored, so its steps get the positions up to 0.
         positions = range(1 - len(setup), 1)
-        prepared = [(0, Position(steps=steps - 1), Event("set up"), Taken(Position(steps=steps))) for steps in positions]
-        start = make(writes)
+        setup_transitions = [(0, Position(steps=steps - 1), Event("set up"), Taken(Position(steps=steps))) for steps in positions]
+        start = mapping_class(writes)
         first = First(known(freeze(start.state())), frozenset())
-        return Reading(start.world(), [first], [*taken], translate, prepared, progress=make.progress)
+        return Reading(start.world(), [first], [*taken], translate, setup_transitions, progress=mapping_class.progress)
 
-    return RefinementMap(make.specification, leaves_out, read)
+    return RefinementMap(mapping_class.specification, leaves_out, read)
 
 
 def _writes(executions: Executions) -> list[Write]:
@@ -63,7 +71,7 @@ def _translate(abstraction: Abstraction, steps: Sequence[Step]) -> Iterator[Abst
 
 
 def _precedes_work(step: Step, following: Step | None) -> bool:
-    """Whether the informers catch up before the processes have worked, as after a move of a walk: a queue is not empty."""
+    """Whether the informers catch up while a work queue is not yet empty, as happens after a move of a walk."""
     if step.name != CAUGHT_UP or following is None or following.time >= step.time + RETRIES_S:
         return False
     return following.what.actor != "user" if isinstance(following.what, Write) else following.name == ERROR

@@ -1,7 +1,11 @@
-"""A Deployment in a script, with the real cache and work queue of its controllers, in the terms of models/surge.py.
+"""The refinement mapping from a Deployment in a script to models/surge.py, which proves maxSurge and that a rollout ends.
 
-An informer takes all pending events at once. So the cache is either unchanged since the step before, or has what is stored.
-When the Deployment is not in the real queue, that is the action `finish`, whose guard rejects a lost wake-up.
+The general mapping in ../surge.py has to guess what the controllers have cached. This subclass reads their real informer cache
+and work queue. An informer takes all pending events together, so the cache is either unchanged since the previous step, or
+equal to the store.
+
+When the Deployment is no longer in the real queue, the mapping yields the action `finish`. Its guard requires that no work is
+left, which detects a lost wake-up.
 """
 
 from __future__ import annotations
@@ -38,7 +42,7 @@ class Surge(surge.Surge):
         self._has_dropped_error = False
         self._turn = -1
         self._knows_sizes = True
-        """Whether the present sync has begun with the stored sizes."""
+        """Whether the present sync has started with the stored sizes."""
 
     def state(self) -> Tuples:
         return {
@@ -86,19 +90,24 @@ class Surge(surge.Surge):
             yield self._cache("observe")
 
     def _rest(self, cached: Cached) -> Iterator[Proposal]:
-        """The controller has the stored objects, and an empty queue. The key stays queued where the specification cannot wait."""
+        """Map a controller with a current cache and an empty queue.
+
+        The key stays queued where the real controller waits for something that the specification lacks.
+        """
         if at(self.deployment, "spec", "paused"):
             return
         yield from self.catch_up()
         # Recreate waits for terminating pods, and RollingUpdate for the status of a reduced ReplicaSet.
         is_rolling = at(self.deployment, "spec", "strategy", "type") == "RollingUpdate"
-        awaits_status = any(reported(each) > size(each) for each in cached.replica_sets)
+        awaits_status = any(reported(replica_set) > size(replica_set) for replica_set in cached.replica_sets)
         if self._is_queued and is_rolling and not awaits_status and not self._has_dropped_error:
             self._is_queued = False
             yield "finish", {}
 
     def _shrinks_old(self, request: Request) -> bool:
-        """The release drops the error of such a request, and does not retry (reconcileOldReplicaSets)."""
+        """Whether a request shrinks an old ReplicaSet. Kubernetes drops its error, and does not retry
+        (reconcileOldReplicaSets).
+        """
         if request.method != "PUT" or not request.headers["user-agent"].endswith(DEPLOYMENT_CONTROLLER):
             return False
         wanted = json.loads(request.body)
@@ -114,14 +123,14 @@ class Surge(surge.Surge):
         return action, {}
 
     def explain_resize(self, action: str, arguments: dict[str, object]) -> Iterator[Proposal]:
-        """A sync starts from its cache, and knows what it has written itself since."""
+        """Map a resize. A sync starts from its cache, and knows what it has written itself since."""
         if action == "grow" and self._awaits and self._knows_sizes:
             yield self._cache("observe")
         self._awaits = True
         yield action, arguments
 
     def explain_observed_size(self, _write: Write) -> Iterator[Proposal]:
-        """The cache at a later step tells that."""
+        """Yield nothing: the real cache at a later step shows the observed size."""
         yield from ()
 
 

@@ -1,6 +1,8 @@
-"""Volumes and claims, in the terms of models/volume_binding.py.
+"""The refinement mapping from PersistentVolumes and their claims to models/volume_binding.py.
 
-Each reservation is explained as that of a binder which has just observed the volume. So one that overwrites another is rejected.
+The specification proves that no volume serves two claims. A binding is two writes: setting the volume's claimRef becomes the
+action `reserve`, and marking the claim as bound becomes `complete` (see ../abstraction.py). Each reservation is mapped as that
+of a binder which has just observed the volume, so one that overwrites another is rejected.
 """
 
 from __future__ import annotations
@@ -16,7 +18,7 @@ from kubeproof.models import volume_binding as spec
 
 
 class VolumeBinding(Abstraction):
-    """Volumes by their names, and claims by their UIDs. Both are remembered when they are gone."""
+    """Identifies volumes by name, and claims by UID. Both are remembered after their deletion."""
 
     specification = spec.volume_binding
     kinds = (VOLUMES, CLAIMS)
@@ -30,12 +32,10 @@ class VolumeBinding(Abstraction):
         self._released: set[str] = set()
 
     def rigid(self, elements: Elements) -> Tuples:
-        pairs = [(volume, claim) for volume in elements[spec.Volume] for claim in elements[spec.Claim]]
-        return {
-            spec.satisfies: [
-                pair for pair in pairs if {*pair} <= self._created.keys() and satisfies(*map(self._created.__getitem__, pair))
-            ]
-        }
+        created = self._created
+        volumes = [volume for volume in elements[spec.Volume] if volume in created]
+        pairs = [(volume, claim) for volume in volumes for claim in elements[spec.Claim] if claim in created]
+        return {spec.satisfies: [(volume, claim) for volume, claim in pairs if satisfies(created[volume], created[claim])]}
 
     def state(self) -> Tuples:
         return {
@@ -50,14 +50,15 @@ class VolumeBinding(Abstraction):
 
     def _of_volume(self, write: Write) -> Iterator[Proposal]:
         volume = name(write.value)
-        was = claimant(write.old)
+        old_claim = claimant(write.old)
         claim = claimant(write.value)
         self._created.setdefault(volume, write.value)
         self._reserved[volume] = claim
-        if claim and claim != was:
-            yield from (("observe", {"b": write.actor, "v": volume}), ("reserve", {"b": write.actor, "v": volume, "c": claim}))
-        elif was and not claim:
-            yield "unreserve", {"v": volume, "c": was, "w": self._bound.get(was) or volume}
+        if claim and claim != old_claim:
+            yield "observe", {"b": write.actor, "v": volume}
+            yield "reserve", {"b": write.actor, "v": volume, "c": claim}
+        elif old_claim and not claim:
+            yield "unreserve", {"v": volume, "c": old_claim, "w": self._bound.get(old_claim) or volume}
         if at(write.value, "status", "phase") == "Released" and volume not in self._released:
             self._released.add(volume)
             yield "release", {"v": volume, "c": claim}
