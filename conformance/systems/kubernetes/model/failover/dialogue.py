@@ -1,4 +1,12 @@
-"""Remembers a deterministic function by what it asks, so that it runs once for all states that agree in its answers."""
+"""Memoization of a function by the values that it reads, in a decision tree.
+
+The failover model runs a controller's sync in every state. The states all differ, so caching by state would never hit, but a
+sync reads only a few objects. It reads them through a callback `ask`, and `Dialogue` records these reads: each inner node of
+the tree is a query, each edge a response, and each leaf a result.
+
+A later call walks the tree by putting the same queries to the new state. If it reaches a leaf, the function does not run at
+all. Otherwise the function runs and extends the tree.
+"""
 
 from __future__ import annotations
 
@@ -7,11 +15,11 @@ from typing import Any, Generic, TypeVar
 
 Result = TypeVar("Result")
 Ask = Callable[[Any], Any]
-"""Answers a question. Questions and answers are hashable."""
+"""Returns the response to a query. Queries and responses are hashable."""
 
 
 class _Turn:
-    """What follows after some answers: a question with the turn for each answer, or the result, or nothing that is known."""
+    """A node of the tree. It has a query with a child for each response, or a result, or neither if it is unexplored."""
 
     __slots__ = ("question", "result", "turns")
 
@@ -20,38 +28,40 @@ class _Turn:
         self.result: Any = None
         self.turns: dict[Hashable, _Turn] = {}
 
-    def after(self, answer: Hashable) -> _Turn:
-        turn = self.turns.get(answer)
-        if turn is None:
-            turn = self.turns[answer] = _Turn()
-        return turn
+    def after(self, response: Hashable) -> _Turn:
+        """Return the child for a response, and create it if necessary."""
+        child = self.turns.get(response)
+        if child is None:
+            child = self.turns[response] = _Turn()
+        return child
 
 
 class Dialogue(Generic[Result]):
-    """A function that depends on nothing but the answers to its questions, and does not return None."""
+    """Memoizes a function that depends only on the responses to its queries, and never returns None."""
 
     def __init__(self, function: Callable[[Ask], Result]) -> None:
         self._function = function
         self._first = _Turn()
 
     def __call__(self, ask: Ask) -> Result:
-        """Ask each of the function's questions once, in their order, and return its result."""
+        """Return the function's result. Even if it is memoized, `ask` gets each query exactly once and in order."""
         turn = self._first
-        answers = []
+        responses = []
         while turn.question is not None:
-            answers.append(ask(turn.question))
-            turn = turn.after(answers[-1])
+            responses.append(ask(turn.question))
+            turn = turn.after(responses[-1])
         if turn.result is None:
-            answers.reverse()
+            # A query may be a write, and must not be repeated. So the function first gets the responses of the walk above.
+            responses.reverse()
 
-            def recorded(question: Hashable) -> Any:
+            def recorded(query: Hashable) -> Any:
                 nonlocal turn
-                if answers:
-                    return answers.pop()
-                answer = ask(question)
-                turn.question = question
-                turn = turn.after(answer)
-                return answer
+                if responses:
+                    return responses.pop()
+                response = ask(query)
+                turn.question = query
+                turn = turn.after(response)
+                return response
 
             result = self._function(recorded)
             turn.result = result

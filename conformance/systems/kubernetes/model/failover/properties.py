@@ -1,4 +1,12 @@
-"""The guarantees of the control plane, and the hazards that Kubernetes allows, each with what prevents it."""
+"""The properties that `kubeproof explore failover` checks, as predicates on one state.
+
+- A *guarantee*, such as "a pod is bound once", must hold in every state.
+- *Convergence* requires that the workload can reach its desired state again from every state.
+- A *hazard*, such as surplus pods after a failover, is something that Kubernetes allows but users may not expect. Finding one
+  is no violation. It is reported together with the setting that prevents it (`HAZARDS`).
+
+`Properties` selects those that apply to the workload and the fault.
+"""
 
 from __future__ import annotations
 
@@ -107,7 +115,7 @@ HAZARDS = {
         "idempotent pods; without a fault, the feature gate StaleControllerConsistencyJob of Kubernetes 1.36",
     ),
 }
-PREVENTIONS = {name: each.prevention for name, each in HAZARDS.items()}
+PREVENTIONS = {name: hazard.prevention for name, hazard in HAZARDS.items()}
 CONVERGES = "no_lost_pod"
 KEEPS_WRITES = "no_lost_write"
 
@@ -124,7 +132,7 @@ def preventions(fault: str, faults: int, etcd: str) -> dict[str, str]:
 
 
 class Facts(NamedTuple):
-    """What the properties ask about the objects of a state."""
+    """Facts that depend only on the objects of a state, and so are computed once for all states with these objects."""
 
     is_overcommitted: bool
     pod_runs_twice: bool
@@ -146,13 +154,13 @@ class Properties:
         self._has_surplus = cache(self._find_surplus)
 
     def guarantees(self) -> tuple[Property, ...]:
-        """Return what must always hold. A restore that loses writes voids what was promised about the lost ones."""
+        """Return the invariants. A restore that loses writes voids the guarantees about these writes."""
         facts = self._facts
 
         def bound_once(state: State) -> bool:
             return BOUND_AGAIN not in state.marks and (state.past.is_restored or not facts(state.items).pod_runs_twice)
 
-        found = [
+        invariants = [
             Property("bound_once", "A pod is bound once, and runs on no other node.", bound_once),
             Property(
                 KEEPS_WRITES,
@@ -165,10 +173,12 @@ class Properties:
             "The containers of at most one pod run for each ordinal of a StatefulSet.",
             lambda state: state.past.is_restored or not facts(state.items).name_runs_twice,
         )
-        return (*found, *([ordinals] if self._workload.resource == STATEFUL_SETS else []))
+        if self._workload.resource == STATEFUL_SETS:
+            invariants.append(ordinals)
+        return tuple(invariants)
 
     def hazards(self, *, may_stop: bool) -> tuple[Property, ...]:
-        """Return the hazards that this cluster has the parts for."""
+        """Return the applicable hazards, each as the property that it is absent. `may_stop` adds those of a total outage."""
         facts = self._facts
         absent: dict[str, Callable[[State], bool]] = {
             "more_pods": lambda state: not self._has_surplus(state.items, state.past.sizes),
@@ -190,17 +200,17 @@ class Properties:
 
         The search still checks what remains of them, but never reports that they hold.
         """
-        found = {}
+        reasons = {}
         workload = self._workload
         if workload.resource == STATEFUL_SETS and not self._fixes.deletes_with_uid:
-            found[KEEPS_WRITES] = "Kubernetes does not guarantee it for a StatefulSet: see the hazard deleted_replacement"
+            reasons[KEEPS_WRITES] = "Kubernetes does not guarantee it for a StatefulSet: see the hazard deleted_replacement"
         if (
             isinstance(workload, StatefulSetWithClaims)
             and workload.when_scaled == DELETE
             and not self._fixes.retries_stale_claims
         ):
-            found[CONVERGES] = "Kubernetes does not guarantee it with `whenScaled: Delete`: see the hazard missing_pod"
-        return found
+            reasons[CONVERGES] = "Kubernetes does not guarantee it with `whenScaled: Delete`: see the hazard missing_pod"
+        return reasons
 
     def convergence(self, without: Iterable[str]) -> Recoverable:
         """Return the property that the workload can converge from every state."""
@@ -229,9 +239,10 @@ class Properties:
                 yield "remaining_dependent", lambda state: state.past.has_left_dependents
 
     def _has_deleted_claim(self, state: State) -> bool:
+        """Whether a claim is being deleted although no user has ever scaled down."""
         if any(later < earlier for earlier, later in pairwise((self._replicas, *state.past.sizes))):
             return False
-        return any(is_deleted(each.value) for each in of(state.items, CLAIMS))
+        return any(is_deleted(claim.value) for claim in of(state.items, CLAIMS))
 
     def _has_missing_pod(self, state: State) -> bool:
         """Whether the controller is idle without a pod, and no component is about to do anything that could requeue it."""
@@ -243,7 +254,7 @@ class Properties:
         """Whether the Job of the latest time is not listed, and no sync or delayed request of the CronJob changes that."""
         (clock,) = of(state.items, CLOCKS)
         latest = f"{NAME}-{int(clock.value['time']) // 60}"
-        listed = [each["name"] for each in self._workload.own(state.items).value["status"].get("active", ())]
+        listed = [job["name"] for job in self._workload.own(state.items).value["status"].get("active", ())]
         if latest in listed or latest not in _unfinished_jobs(state.items) or state.delays:
             return False
         return all(sync.task.kind != "cronjobs" for sync in self._steps.possible(state))
@@ -251,10 +262,11 @@ class Properties:
     def _facts_of(self, items: Items) -> Facts:
         running = running_containers(items)
         return Facts(
-            is_overcommitted=_repeats([each.node for each in of(items, "pods") if each.node and not has_ended(each.value)]),
-            pod_runs_twice=_repeats([each.uid for each in running]),
-            name_runs_twice=_repeats([each.name for each in running]),
-            succeeded=sum([each.value["status"].get("succeeded", 0) for each in of(items, "jobs")]),
+            # Each pod requests a whole node.
+            is_overcommitted=_repeats([pod.node for pod in of(items, "pods") if pod.node and not has_ended(pod.value)]),
+            pod_runs_twice=_repeats([containers.uid for containers in running]),
+            name_runs_twice=_repeats([containers.name for containers in running]),
+            succeeded=sum([job.value["status"].get("succeeded", 0) for job in of(items, "jobs")]),
             repeats_work=any(_has_all_completions(owner) for owner, _ in _active(items) if owner.collection == "jobs"),
             has_converged=self._workload.has_converged(items) and not of(items, OUTAGES),
         )
@@ -282,13 +294,13 @@ def _has_all_completions(job: Item) -> bool:
 
 
 def _unfinished_jobs(items: Items) -> list[str]:
-    return [each.name for each in of(items, "jobs") if not is_finished(each.value)]
+    return [job.name for job in of(items, "jobs") if not is_finished(job.value)]
 
 
 def _active(items: Items) -> list[tuple[Item, int]]:
     """Return each owner of active pods with their number."""
-    counts = Counter([each.owner for each in of(items, "pods") if is_active(each.value)])
-    return [(each, counts[each.uid]) for each in items if each.collection != OUTAGES and each.uid in counts]
+    counts = Counter([pod.owner for pod in of(items, "pods") if is_active(pod.value)])
+    return [(item, counts[item.uid]) for item in items if item.collection != OUTAGES and item.uid in counts]
 
 
 def _repeats(values: list[str]) -> bool:

@@ -1,4 +1,9 @@
-"""What a state can omit, because no component acts on it. Tests compare the search with one that omits less."""
+"""State-space reductions of the failover model that drop data on which no component will act.
+
+Examples are pods that a kubelet has rejected, status counters that no component reads, and delayed requests that can only fail.
+Keeping them would tell equivalent states apart, or make the state space infinite. Each function gives the reason why its
+omission is safe, and tests compare the search with one that omits less. Reductions of the *order* of steps are in `shortcuts`.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +20,7 @@ _UNREAD = frozenset(("active", "ready", "terminating", "fullyLabeledReplicas", "
 
 @cache
 def is_rejected(item: Item) -> bool:
-    """Whether it is a pod of a ReplicaSet that a kubelet has rejected. These would pile up."""
+    """Whether an item is a ReplicaSet's pod that a kubelet has rejected. Such pods would pile up without bound."""
     return item.collection == "pods" and "reason" in item.value["status"] and item.owner.startswith("ReplicaSet:")
 
 
@@ -26,8 +31,8 @@ def without_counted(items: list[Item]) -> list[Item]:
     """
     if not any(map(_has_ended, items)):
         return items
-    pods = {each.uid for each in items if each.collection == "pods" and not _has_ended(each)}
-    return [each for each in items if not _has_ended(each) or each.uid in pods]
+    pods = {item.uid for item in items if item.collection == "pods" and not _has_ended(item)}
+    return [item for item in items if not _has_ended(item) or item.uid in pods]
 
 
 @cache
@@ -39,16 +44,17 @@ def _has_ended(item: Item) -> bool:
 
 @cache
 def matters_in_a_cache(item: Item) -> bool:
-    """Whether its owner's controller acts on a cached object. That of ReplicaSets ignores the pods that are not active."""
+    """Whether a cached object affects its owner's controller. The ReplicaSet controller ignores inactive pods."""
     return item.collection != "pods" or not item.owner.startswith("ReplicaSet:") or is_active(item.value)
 
 
 @cache
 def decides_alone(collection: str, owner: Item) -> bool:
-    """Whether the syncs for an owner depend only on the cache of a collection from now on, unless a user scales the workload.
+    """Whether an owner's future syncs depend only on the cache of one collection, unless a user scales the workload.
 
-    That is so for a Deployment that has been updated, and for its old ReplicaSet once that has the size 0. Their controllers
-    write objects with the cached versions, which do not return: a cache with which they change nothing now never will.
+    That is so for a Deployment that has been updated, and for its old ReplicaSet once that is scaled to 0. Their controllers
+    write with the cached resourceVersions, and a stale version never becomes current again. So a cache with which they change
+    nothing now will never change anything.
     """
     if owner.collection == "deployments":
         return collection == "replicasets" and fields.image(owner.value["spec"]["template"]) == NEW
@@ -57,7 +63,7 @@ def decides_alone(collection: str, owner: Item) -> bool:
 
 @cache
 def without_availability(item: Item) -> Item:
-    """Omit the status of a ReplicaSet that its Deployment has given up. Only what users scale can grow again."""
+    """Zero the status of a ReplicaSet that its Deployment has scaled to 0. It can grow again only if a user scales."""
     return Item.of(item.value | {"status": dict.fromkeys(item.value["status"], 0)}) if _is_given_up(item) else item
 
 
@@ -66,12 +72,12 @@ def _is_given_up(item: Item) -> bool:
 
 
 def essential(body: Object) -> Object:
-    """Return the body of a request without the counts in a status that no state keeps (items.py)."""
-    return body | {"status": {name: each for name, each in body["status"].items() if name not in _UNREAD}}
+    """Remove from a status update the counters that states do not keep anyway (see `items`)."""
+    return body | {"status": {name: value for name, value in body["status"].items() if name not in _UNREAD}}
 
 
 def is_futile(request: Item, code: int) -> bool:
-    """Whether a delayed request that would now get this code can never succeed: versions and generated names do not return."""
+    """Whether a delayed request that would now get this code can never succeed. Versions and generated names are not reused."""
     if code == 409:
         return request.value["method"] != "POST" and OUTDATED in request.text
     return code == 404 and bool(TOKEN.fullmatch(request.key.partition("/")[2]))

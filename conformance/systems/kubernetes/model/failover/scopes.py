@@ -1,4 +1,9 @@
-"""The objects that each kind of component reads and writes. A test compares the search with one that shows them all objects."""
+"""Projects a state of the failover model onto the objects that one kind of component reads and writes.
+
+`syncs` memoizes each component by its projection. A kubelet's syncs, for example, are then computed once for all states that
+differ only on other nodes. A projection that is too narrow would lose behaviour, so a test compares the search with one in
+which every component gets all objects.
+"""
 
 from __future__ import annotations
 
@@ -11,20 +16,20 @@ _OF_NODES = frozenset(("nodes", CONTAINERS, OUTAGES))
 
 @lru_cache(1 << 16)
 def of_workloads(items: Items) -> Items:
-    """Return what concerns the controllers of workloads."""
-    return tuple([each for each in items if each.collection not in _OF_NODES])
+    """Return the objects that concern the workload controllers."""
+    return tuple([item for item in items if item.collection not in _OF_NODES])
 
 
 def of_cluster(items: Items) -> Items:
-    """Return what concerns all other components."""
-    return tuple([each for each in items if each.collection in _OF_NODES or each.collection in ("pods", CLAIMS)])
+    """Return the objects that concern all other components."""
+    return tuple([item for item in items if item.collection in _OF_NODES or item.collection in ("pods", CLAIMS)])
 
 
 def of_control_plane(items: Items) -> Items:
-    """Return the part of that which concerns the scheduler and the node lifecycle controller."""
-    return tuple([each for each in items if each.collection != CONTAINERS])
+    """Narrow the result of `of_cluster` to what concerns the scheduler and the node lifecycle controller."""
+    return tuple([item for item in items if item.collection != CONTAINERS])
 
 
 def of_node(items: Items, node: str) -> Items:
-    """Return the part which concerns the kubelet of a node, and the eviction of its pods."""
-    return tuple([each for each in items if node in each.tokens])
+    """Narrow the result of `of_cluster` to what concerns one node's kubelet, and the eviction of its pods."""
+    return tuple([item for item in items if node in item.tokens])

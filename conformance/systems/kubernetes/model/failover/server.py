@@ -1,6 +1,8 @@
-"""The API server of impl/, started once. It serves each request once for each shape of the object that the request is about.
+"""The reference API server as a memoized function for the failover model: (request, object) -> (response, new object).
 
-No quota or webhook is installed, so the outcome of a request depends on that object alone. An eviction also has a budget.
+No quota or webhook is installed, so the outcome of a request depends only on its target object; an eviction also depends on the
+disruption budget. `Api` therefore starts one server, and for each request stores the target, serves the request, and removes
+the target again. Pods and nodes are renumbered first, so that requests which differ only in these names are served once.
 """
 
 from __future__ import annotations
@@ -26,6 +28,7 @@ from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest
 
 NEW = "pod-999"
+"""The provisional token of the pod that a request creates."""
 EVICTION_PATH = "/eviction"
 
 
@@ -66,11 +69,12 @@ def request_of(item: Item) -> Request:
 
 def storage_key(item: Item) -> str:
     """Return the key of an object in etcd."""
-    return f"/registry/{item.collection}/{'' if item.collection == 'nodes' else f'{DEFAULT}/'}{item.name}"
+    namespace = "" if item.collection == "nodes" else f"{DEFAULT}/"
+    return f"/registry/{item.collection}/{namespace}{item.name}"
 
 
 class Api(Alone):
-    """Serves requests about single objects."""
+    """Serves requests about single objects. The entry points are `serve` and `evict`, which are memoized."""
 
     def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
         self._has_scalings = has_scalings
@@ -91,15 +95,16 @@ class Api(Alone):
         self._events += events
 
     def _renamed(self, request: Item, before: Item | None, token: str) -> Served:
-        """Serve a request about an object. If it creates a pod, that has this token."""
-        there = {token: NEW}
+        """Serve a request under canonical tokens, and translate the result back. A pod that it creates gets `token`."""
+        aliases = {token: NEW}
         counts = Counter[str]()
-        for each in dict.fromkeys((*(before.tokens if before else ()), *request.tokens)):
-            kind = each.partition("-")[0]
-            there[each] = f"{kind}-{counts[kind]}"
+        tokens = before.tokens + request.tokens if before else request.tokens
+        for mentioned in dict.fromkeys(tokens):
+            kind = mentioned.partition("-")[0]
+            aliases[mentioned] = f"{kind}-{counts[kind]}"
             counts[kind] += 1
-        code, body, after = self._by_shape(request.renamed(there), before and before.renamed(there))
-        back = {new: old for old, new in there.items()}
+        code, body, after = self._by_shape(request.renamed(aliases), before and before.renamed(aliases))
+        back = {new: old for old, new in aliases.items()}
         return Served(code, body.renamed(back), after and after.renamed(back))
 
     def _served(self, request: Item, before: Item | None) -> Served:
@@ -117,16 +122,16 @@ class Api(Alone):
 
         Return the code and the body of the response, and each changed object by its key in etcd.
         """
-        for each in objects:
-            value = each.value | {"metadata": each.value["metadata"] | {"resourceVersion": ""}}
-            self.access_store(PutRequest(storage_key(each).encode(), json.dumps(value).encode()))
+        for item in objects:
+            value = item.value | {"metadata": item.value["metadata"] | {"resourceVersion": ""}}
+            self.access_store(PutRequest(storage_key(item).encode(), json.dumps(value).encode()))
         self._events.clear()
         version = f'"resourceVersion": "{self.store.store.revision}"'
         response = self.handle(request_of(Item(request.text.replace(LATEST, version))))
         token = objects[-1].uid if objects else NEW
         changed = {
-            each.kv.key.decode(): None if each.type is EventType.DELETE else self._stored(json.loads(each.kv.value), token)
-            for each in self._events
+            event.kv.key.decode(): None if event.type is EventType.DELETE else self._stored(json.loads(event.kv.value), token)
+            for event in self._events
         }
         for key in {*changed, *map(storage_key, objects)}:
             self.access_store(DeleteRangeRequest(key.encode()))

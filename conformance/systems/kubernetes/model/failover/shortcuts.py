@@ -1,8 +1,11 @@
-"""Orders of steps that a search can leave out, because another order does all that they do.
+"""Partial-order reductions of the failover model: orders of steps that the search skips, because another order covers them.
 
-The faults `node` and `restore` need these. All assume what holds there once no restore is to come: one leader of each kind,
-which knows the outcome of its writes. Each state that is left out can reach one that remains, without using a budget. Tests
-compare verdicts, hazards and final states with those of a search without shortcuts.
+For example, a kubelet removes a terminating pod immediately instead of at every possible later point. The faults `node` and
+`restore` need such reductions. All of them assume what holds under these faults once no restore can follow: there is one leader
+of each kind, and it knows the outcome of its writes.
+
+Each skipped state can reach an explored one without using a budget. Tests compare verdicts, hazards and final states with those
+of a search without shortcuts.
 """
 
 from __future__ import annotations
@@ -14,18 +17,19 @@ from kubeproof.impl.controllers.job_pods import is_tracked
 from kubeproof.impl.controllers.pods import has_ended, is_deleted
 
 SOME_NODE = "some-node"
-"""The node of a pod for which it does not matter any more."""
+"""The placeholder for the node of a finished pod, once it no longer matters which node that was."""
 
 
 @cache
 def is_leaving(item: Item) -> bool:
-    """Whether it is a terminating pod that its owner has given up. Its kubelet removes it in the step that makes this possible.
+    """Whether an item is a terminating pod that its owner no longer counts. Its kubelet removes it as soon as it can.
 
-    Such a pod only keeps others from its node, and its Job from finishing. As all nodes with room are equally good, whatever can
-    happen before the removal can also happen after it. That is not so for a StatefulSet, which needs the name of the pod.
+    Such a pod only keeps other pods off its node, and its Job from finishing. Since all nodes with capacity are equally good,
+    whatever can happen before the removal can also happen after it. That is not so for a StatefulSet, which needs the pod's
+    name.
     """
-    is_given_up = item.collection == "pods" and item.owner.startswith(("ReplicaSet:", "Job:")) and not is_tracked(item.value)
-    return is_given_up and is_deleted(item.value) and bool(item.node)
+    is_uncounted = item.collection == "pods" and item.owner.startswith(("ReplicaSet:", "Job:")) and not is_tracked(item.value)
+    return is_uncounted and is_deleted(item.value) and bool(item.node)
 
 
 def is_never_delayed(request: Item) -> bool:
@@ -38,32 +42,33 @@ def is_never_delayed(request: Item) -> bool:
 
 
 def with_retired(items: list[Item]) -> list[Item]:
-    """Reduce each pod of a Job that has ended, and whose containers do not run, to what is left to do: its Job has to count it.
+    """Reduce each finished pod of a Job, once its containers have stopped, to what the Job needs in order to count it.
 
-    It does not occupy its node, and its finalizer keeps it whether it is deleted or not.
+    Such a pod does not occupy its node, and its finalizer keeps it whether or not it is deleted.
     """
-    ended = {each.uid for each in items if _retired(each)}
+    ended = {item.uid for item in items if _retired(item)}
     if not ended:
         return items
-    ended -= {each.uid for each in items if each.collection == CONTAINERS and not each.value["status"]}
-    kept = [each for each in items if each.collection != CONTAINERS or each.uid not in ended]
-    return [retired if (retired := _retired(each)) and each.uid in ended else each for each in kept]
+    ended -= {item.uid for item in items if item.collection == CONTAINERS and not item.value["status"]}
+    kept = [item for item in items if item.collection != CONTAINERS or item.uid not in ended]
+    return [retired if (retired := _retired(item)) and item.uid in ended else item for item in kept]
 
 
 def without_strays(items: list[Item]) -> list[Item]:
     """Omit exited containers whose pod is bound to another node. Only a restore leaves these, and they hinder nothing."""
-    exited = [each for each in items if each.collection == CONTAINERS and each.value["status"]]
+    exited = [item for item in items if item.collection == CONTAINERS and item.value["status"]]
     if not exited:
         return items
-    nodes = {each.uid: each.node for each in items if each.collection == "pods" and each.node}
-    return [each for each in items if each not in exited or nodes.get(each.uid, each.node) == each.node]
+    nodes = {item.uid: item.node for item in items if item.collection == "pods" and item.node}
+    return [item for item in items if item not in exited or nodes.get(item.uid, item.node) == item.node]
 
 
 @cache
 def _retired(item: Item) -> Item | None:
+    """Return a finished, uncounted pod of a Job without its node and its deletion. Return None for any other item."""
     pod = item.value
     if item.collection != "pods" or not has_ended(pod) or not is_tracked(pod):
         return None
-    metadata = {name: each for name, each in pod["metadata"].items() if not name.startswith("deletion")}
-    status = {name: each for name, each in pod["status"].items() if name in ("phase", "qosClass")}
+    metadata = {name: value for name, value in pod["metadata"].items() if not name.startswith("deletion")}
+    status = {name: value for name, value in pod["status"].items() if name in ("phase", "qosClass")}
     return Item.of(pod | {"metadata": metadata, "spec": pod["spec"] | {"nodeName": SOME_NODE}, "status": status})

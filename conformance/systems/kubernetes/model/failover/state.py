@@ -1,4 +1,11 @@
-"""The state of the cluster: its objects, and what is delayed. Processes have no state while they are up to date."""
+"""The state of the failover model: the cluster's objects, a few delays, the remaining budgets, and some history.
+
+A process whose cache is up to date needs no state of its own. Only deviations from that are stored, each as a `Delay`: a stale
+cache, requests in flight, or an old backup. This is what keeps the state space small.
+
+The functions here carry the delays over to the next state. They mark the copies of changed objects as outdated, and apply the
+renamings of symmetry reduction.
+"""
 
 from __future__ import annotations
 
@@ -22,16 +29,17 @@ from kubeproof.conformance.systems.kubernetes.model.failover.symmetry import BY_
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import Task
 
 CURRENT, FORMER, NETWORK, REPLICA, BACKUP = "current", "former", "network", "replica", "backup"
-"""Who has a delay: the process that is in charge, a paused former leader, nobody, an API server that lags, or a backup."""
+"""The holders of a delay: the current leader or process, a paused former leader, the network, a stale API server, or a backup."""
 FIRST_GONE = 100
-"""Pods that only delays still mention are numbered from here."""
+"""Deleted pods that only delays still mention are numbered from here."""
 
 
 class Delay(NamedTuple):
-    """Something old that can still take effect.
+    """Old data that can still take effect. There are three forms:
 
-    With a `collection`, the `items` are older states of the task's objects in it: a stale cache. Those of a backup are all stored
-    objects. Otherwise they are the requests of a sync that have not reached the API server yet.
+    - A stale cache has a `collection`. Its `items` are old versions of the task's objects in that collection.
+    - A backup has the holder BACKUP. Its `items` are all objects that were stored at the time.
+    - Otherwise the `items` are the requests of a sync that have not reached the API server yet.
     """
 
     holder: str
@@ -49,7 +57,7 @@ Delays = tuple[Delay, ...]
 
 
 class Left(NamedTuple):
-    """How often each of these may still happen."""
+    """The remaining budgets: how often each of these may still happen."""
 
     faults: int
     delays: int
@@ -59,10 +67,11 @@ class Left(NamedTuple):
 
 
 class Past(NamedTuple):
-    """The kinds of processes of which a former leader is still active, and what else the objects do not tell.
+    """History variables: what has happened that the objects do not reveal.
 
-    `sizes` are those to which users have scaled the workload, in their order. work_queue.py explains the `idle` task. An owner
-    `has_left_dependents` if it was removed while pods still referred to it.
+    `former` has the kinds of process of which a former leader is still active. `successes` counts the containers that have
+    exited with code 0. `sizes` are those to which users have scaled the workload, in order. For `idle`, see `work_queue`.
+    `has_left_dependents` says that an owner was removed while pods still referred to it.
     """
 
     former: tuple[str, ...] = ()
@@ -75,7 +84,7 @@ class Past(NamedTuple):
 
 
 class State(Struct, frozen=True, gc=False):
-    """`marks` says what the last step has done that a property is about."""
+    """A state of the whole cluster. `marks` flags what the last step has done, for the properties about steps."""
 
     items: Items
     delays: Delays
@@ -87,69 +96,71 @@ class State(Struct, frozen=True, gc=False):
 @lru_cache(1 << 16)
 def in_etcd(items: Items) -> Items:
     """Return the stored objects."""
-    return tuple([each for each in items if each.collection not in NOT_STORED])
+    return tuple([item for item in items if item.collection not in NOT_STORED])
 
 
 @cache
 def postponed(exchange: Exchange) -> Item:
-    """Return a request that is going to arrive later, with the uid of the object for which it was made."""
+    """Return the request of an exchange for later delivery, tagged with the UID of the object that it was meant for."""
     return Item.of(({"about": exchange.before.uid} if exchange.before else {}) | exchange.request.value)
 
 
 @cache
 def missed(cached: Items, current: Items) -> int:
-    """Return how many objects of one kind have changed that a stale cache or a backup lacks, at most."""
-    keys = {each.key for each in {*current}.symmetric_difference(cached)}
+    """Return the lag of a stale cache or a backup: the largest number of objects of one kind in which it differs."""
+    keys = {item.key for item in {*current}.symmetric_difference(cached)}
     return max(Counter([key.partition("/")[0] for key in keys]).values(), default=0)
 
 
 @cache
 def outdated(delays: Delays, changed: frozenset[str]) -> tuple[Delays, bool]:
-    """Return the delays after the objects with these keys have changed, and whether that may end one or take it out of bounds."""
-    keys = {each.key for delay in delays for each in delay.items}
+    """Mark the delays' copies of the changed objects as outdated. Also return whether a delay may now be void or too old."""
+    keys = {item.key for delay in delays for item in delay.items}
     collections = {key.partition("/")[0] for key in changed}
-    is_touched = not keys.isdisjoint(changed) or any(each.holder == BACKUP or each.collection in collections for each in delays)
-    return shared(tuple([_outdated(each, changed) for each in delays])), is_touched
+    is_touched = not keys.isdisjoint(changed) or any(
+        delay.holder == BACKUP or delay.collection in collections for delay in delays
+    )
+    return shared(tuple([_outdated(delay, changed) for delay in delays])), is_touched
 
 
 @cache
 def carried(delays: Delays, renaming: Renaming) -> tuple[Delays, Renaming]:
     """Return the delays with the names of the next state, and the renaming, extended by the pods that only delays mention."""
-    old = sorted(delays, key=lambda each: each[:3])
-    gone = [token for token in dict.fromkeys([token for each in old for token in _tokens(each)]) if token not in renaming]
-    renaming = _extended(renaming, tuple(gone))
-    return shared(tuple([_renamed(each, renaming) for each in old])), renaming
+    old = sorted(delays, key=lambda delay: delay[:3])
+    deleted = [token for token in dict.fromkeys([token for delay in old for token in _tokens(delay)]) if token not in renaming]
+    renaming = _extended(renaming, tuple(deleted))
+    return shared(tuple([_renamed(delay, renaming) for delay in old])), renaming
 
 
 @cache
 def least(delays: Delays, automorphisms: tuple[Renaming, ...]) -> tuple[Delays, Renaming | None]:
-    """Return the least delays among those that differ only in interchangeable pods and nodes, and the renaming to these."""
-    found: list[tuple[Delays, Renaming | None]] = [(delays, None)]
-    for same in automorphisms:
-        gone = [token for each in delays for token in _tokens(each) if token not in same]
-        renaming = _keeping(same, tuple(gone))
-        found.append((shared(tuple([_renamed(each, renaming) for each in delays])), renaming))
-    return min(found, key=lambda each: [*map(_order, each[0])])
+    """Return the smallest variant of the delays under the automorphisms of the objects, and the renaming that gives it."""
+    variants: list[tuple[Delays, Renaming | None]] = [(delays, None)]
+    for automorphism in automorphisms:
+        deleted = [token for delay in delays for token in _tokens(delay) if token not in automorphism]
+        renaming = _keeping(automorphism, tuple(deleted))
+        variants.append((shared(tuple([_renamed(delay, renaming) for delay in delays])), renaming))
+    return min(variants, key=lambda variant: [*map(_order, variant[0])])
 
 
 def renamed_state(state: State, renaming: Renaming) -> State:
-    """Return a state with other names. The renaming must have all of its own."""
-    delays = tuple([_renamed(each, renaming) for each in state.delays])
+    """Rename the pods and nodes of a state. The renaming must cover all of them."""
+    delays = tuple([_renamed(delay, renaming) for delay in state.delays])
     return replace(state, items=renamed(state.items, renaming), delays=delays)
 
 
 def _outdated(delay: Delay, changed: frozenset[str]) -> Delay:
-    return Delay(*delay[:3], tuple([each.outdated if each.key in changed else each for each in delay.items]))
+    return Delay(*delay[:3], tuple([item.outdated if item.key in changed else item for item in delay.items]))
 
 
 @cache
-def _extended(renaming: Renaming, gone: tuple[str, ...]) -> Renaming:
-    return Renaming.of((*renaming.items(), *[(token, f"pod-{number}") for number, token in enumerate(gone, FIRST_GONE)]))
+def _extended(renaming: Renaming, deleted: tuple[str, ...]) -> Renaming:
+    return Renaming.of((*renaming.items(), *[(token, f"pod-{number}") for number, token in enumerate(deleted, FIRST_GONE)]))
 
 
 @cache
-def _keeping(renaming: Renaming, gone: tuple[str, ...]) -> Renaming:
-    return Renaming.of((*renaming.items(), *zip(gone, gone, strict=True)))
+def _keeping(renaming: Renaming, deleted: tuple[str, ...]) -> Renaming:
+    return Renaming.of((*renaming.items(), *zip(deleted, deleted, strict=True)))
 
 
 @cache
@@ -168,4 +179,4 @@ def _renamed(delay: Delay, renaming: Renaming) -> Delay:
 
 @cache
 def _order(delay: Delay) -> tuple[Task, list[tuple[int, tuple[str, ...]]]]:
-    return delay.task, [(each.shape, each.tokens) for each in delay.items]
+    return delay.task, [(item.shape, item.tokens) for item in delay.items]

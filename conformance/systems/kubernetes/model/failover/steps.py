@@ -1,7 +1,12 @@
-"""The steps of the cluster without faults: syncs, what users do, and delays, which begin with a step and end with another one.
+"""The transitions of the failover model, except for control-plane faults (`faults`).
 
-A sync with a cache that is up to date sends all its requests in one step. For one of the `delays`, it stops before any request
-while others go on, or a controller misses a change of its objects, and later syncs with what it has.
+Normally a component syncs one key atomically, with an up-to-date cache. Users act, and kubelets lose their connection, within
+budgets. Asynchrony is bounded too, by the budget `delays`. Each unit of it allows one of two things:
+
+- A sync pauses before one of its writes (BEGIN). The remaining requests arrive one by one after other steps (ARRIVE).
+- A controller's cache misses a change. Later it syncs on that stale cache (STALE), or catches up (CATCH_UP).
+
+`Steps.moves` enumerates these for a state. It gets the syncs from `syncs`, and applies them with `effects`.
 """
 
 from __future__ import annotations
@@ -61,16 +66,19 @@ DISCONNECT = "disconnect"
 RECONNECT = "reconnect"
 TICK = "scheduled time"
 SCHEDULED_TIMES = 2
+"""How many scheduled times of a CronJob are explored."""
 A_USER = Task(USER)
 COLLECTOR_OF_OWNER = Task(collector_of("replicasets"), NAME)
 
 
 class Move(Struct, frozen=True, gc=False):
-    """A step to the state `after`, with what is needed to word it. All but `after` has the names of the state before.
+    """A transition to the state `after`, with the details for narration. All other fields use the names of the state before.
 
-    `task` has acted, in the process of this `holder`. `begun` is a delay that begins with the step, and `ended` one that it has
-    used. The `renamings` lead to the names of `after`, one after the other. A step that is `beyond` a bound is not taken.
-    The `removals` are syncs of kubelets that follow the effect at once.
+    - `task` has acted, in the process of this `holder`.
+    - `begun` is a delay that starts with the step, and `ended` is one that the step has used.
+    - `renamings`, applied in order, lead to the names of `after`.
+    - `beyond` names a bound that the step would exceed. Such a step is not taken.
+    - `removals` are syncs of kubelets that follow the effect immediately.
     """
 
     name: str
@@ -87,9 +95,10 @@ class Move(Struct, frozen=True, gc=False):
 
 
 class Settings(NamedTuple):
-    """The cluster. Before a fault, the `keepers` besides the leaders can have old states of objects.
+    """The parameters of the cluster and of the search.
 
-    `allowed` are the budgets that are not 0 from the start. shortcuts.py says when it `has_shortcuts`.
+    `keepers` are the holders, other than leaders, that can keep old objects before a fault: a stale API server or a backup.
+    `allowed` names the budgets that do not start at 0. For `has_shortcuts`, see `shortcuts`.
     """
 
     workload: Workload
@@ -103,16 +112,17 @@ class Settings(NamedTuple):
 
 
 class Steps:
-    """Makes the moves of states."""
+    """Generates the successors of states."""
 
     def __init__(self, settings: Settings, bugs: Bugs) -> None:
         self.settings = settings
         self.syncs = Syncs(bugs, has_scalings=SCALINGS in settings.allowed)
         outcomes = partial(Outcomes, has_symmetry=settings.has_symmetry)
-        self._at_last = outcomes(self.syncs.removals if settings.has_shortcuts else None, keeps_counted=False)
+        self._after_faults = outcomes(self.syncs.removals if settings.has_shortcuts else None, keeps_counted=False)
         # A restore brings back pods, and then it matters what their kubelets still know of them.
-        self._at_first = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._at_last
-        self._fresh, self._wishes = cache(self._fresh_outcomes), cache(self._paid)
+        self._before_faults = outcomes(None, keeps_counted=True) if BACKUP in settings.keepers else self._after_faults
+        self._fresh = cache(self._fresh_outcomes)
+        self._user_operations = cache(self._paid)
         self._awaited = cache(self.syncs.find_awaited)
 
     def first_objects(self) -> Items:
@@ -127,18 +137,18 @@ class Steps:
         for request in requests:
             effect = self.syncs.sent(items, item_of(request.request()))
             assert effect.changed, effect.exchanges
-            items = self._at_first.of(items, effect).items
+            items = self._before_faults.of(items, effect).items
         if isinstance(workload, CronJob):
-            items = self._at_first.of(items, effect_of((), ((None, make_clock(1)),))).items
+            items = self._before_faults.of(items, effect_of((), ((None, make_clock(1)),))).items
         while workload.is_running and (syncs := self.syncs.fresh(items)):
-            items = self._at_first.of(items, syncs[0].effect).items
+            items = self._before_faults.of(items, syncs[0].effect).items
         return items
 
     def moves(self, state: State) -> Iterator[Move]:
-        """Yield the moves of a state that are no faults of the control plane."""
-        has_shortcuts = self.settings.has_shortcuts and self._outcomes(state) is self._at_last
+        """Yield all moves of a state, except for faults of the control plane."""
+        has_shortcuts = self.settings.has_shortcuts and self._outcomes(state) is self._after_faults
         for sync, outcome in self._unblocked(state):
-            if not state.left.delays:  # as in most states, so this is the short way
+            if not state.left.delays:  # This is true in most states, so it has a fast path.
                 after, renamings, beyond = self._after(state, sync.effect, outcome)
                 yield Move(SYNC, after, sync.task, sync.effect, renamings, CURRENT, None, None, None, beyond, outcome.removals)
                 continue
@@ -148,38 +158,46 @@ class Steps:
                     yield self.taken(Move(BEGIN, state, sync.task, effect, begun=Delay(CURRENT, sync.task, "", rest)))
         for delay in state.delays:
             yield from self._of_delay(state, delay)
-        affordable, others = self._wishes(state.items, state.left)
+        affordable, over_budget = self._user_operations(state.items, state.left)
         for name, costs, effect, left in affordable:
             yield from self.with_misses(state, Move(name, replace(state, left=left), A_USER, effect, costs=costs))
-        yield from others
+        yield from over_budget
 
     def possible(self, state: State) -> Sequence[Sync]:
-        """Return the syncs that the processes in charge can begin with a cache that is up to date."""
+        """Return the syncs that the current leaders and the kubelets can start with an up-to-date cache."""
         return [sync for sync, _ in self._unblocked(state)]
 
     def _unblocked(self, state: State) -> Sequence[tuple[Sync, Outcome]]:
-        found: Sequence[tuple[Sync, Outcome]] = self._fresh(state.items, self._outcomes(state))
+        enabled: Sequence[tuple[Sync, Outcome]] = self._fresh(state.items, self._outcomes(state))
         for delay in state.delays:
             if delay.holder == CURRENT:
-                found = [each for each in found if not _blocks(delay, each[0].task)]
+                enabled = [pair for pair in enabled if not _blocks(delay, pair[0].task)]
         if state.past.idle:
-            found = [each for each in found if each[0].task != state.past.idle]
-        return found
+            enabled = [pair for pair in enabled if pair[0].task != state.past.idle]
+        return enabled
 
     def _outcomes(self, state: State) -> Outcomes:
-        return self._at_first if state.left.faults else self._at_last
+        return self._before_faults if state.left.faults else self._after_faults
 
     def _fresh_outcomes(self, items: Items, outcomes: Outcomes) -> tuple[tuple[Sync, Outcome], ...]:
-        return tuple([(each, outcomes.of(items, each.effect)) for each in self.syncs.fresh(items)])
+        return tuple([(sync, outcomes.of(items, sync.effect)) for sync in self.syncs.fresh(items)])
 
     def taken(self, move: Move, kept: Delay | None = None) -> Move:
-        """Complete a move: apply its effect to `after`. Like `kept`, requests that it has `begun` follow its own writes."""
+        """Apply the effect of a move to its provisional `after`, and charge the budget for a delay that it starts.
+
+        `kept` has the remaining requests of the same sync. They follow the move's own writes, so these do not outdate them. The
+        same holds for requests that the move leaves in flight.
+        """
         state = move.after
         effect = move.effect
         begun = move.begun
         assert effect is not None
         if begun is not None:
-            delays, kept = (state.delays, begun) if begun.is_in_flight else ((*state.delays, begun), kept)
+            delays = state.delays
+            if begun.is_in_flight:
+                kept = begun
+            else:
+                delays = (*delays, begun)
             state = State(state.items, delays, _less(state.left, DELAYS), state.past)
         outcome = self._outcomes(state).of(state.items, effect)
         after, renamings, beyond = self._after(state, effect, outcome, kept, begun is not None)
@@ -195,7 +213,7 @@ class Steps:
         left = state.left
         past = state.past
         renaming = outcome.renaming
-        same = None
+        automorphism = None
         beyond = None
         if delays or kept:
             delays, is_touched = states.outdated(delays, effect.changed)
@@ -203,48 +221,52 @@ class Steps:
             if is_touched or kept or has_begun or outcome.removals:
                 delays, beyond = self._live(delays, outcome.items)
             if delays and outcome.same:
-                delays, same = states.least(delays, outcome.same)
+                delays, automorphism = states.least(delays, outcome.same)
         if effect.successes:
             past = past._replace(successes=past.successes + effect.successes)
         if past.former and not left.delays:
             past = _anonymous(past)
-        return State(outcome.items, delays, left, past, effect.breaches), (renaming, same), beyond
+        return State(outcome.items, delays, left, past, effect.breaches), (renaming, automorphism), beyond
 
     def with_misses(
         self, state: State, move: Move, awaited: frozenset[str] = frozenset(), kept: Delay | None = None
     ) -> Iterator[Move]:
-        """Yield a move, and the same one for each cache that can miss its changes."""
+        """Yield a move, and a variant of it for each cache or backup that can miss its changes."""
         yield self.taken(move, kept)
         if not move.after.left.delays:
             return
-        holders = (
-            CURRENT,
-            *([FORMER] if MANAGER in state.past.former else []),
-            *(self.settings.keepers if state.left.faults else ()),
-        )
+        holders = [CURRENT]
+        if MANAGER in state.past.former:
+            holders.append(FORMER)
+        if state.left.faults:
+            holders += self.settings.keepers
         if move.effect is not None and _finishes_job(move.effect):
             awaited |= {"jobs"}
         has_garbage = isinstance(self.settings.workload, DeletedReplicaSet)
         for task, collection, items in _missable(state.items, move.effect, has_garbage=has_garbage):
             for holder in holders:
-                is_own = holder == move.holder and task == move.task and collection in awaited
-                is_busy = any(each.holder == holder and each.task == task for each in state.delays)
-                if holder != BACKUP and not is_own and not is_busy:
+                # A controller with expectations cannot miss its own write, and each holder has at most one delay per task.
+                is_awaited = holder == move.holder and task == move.task and collection in awaited
+                is_busy = any(delay.holder == holder and delay.task == task for delay in state.delays)
+                if holder != BACKUP and not is_awaited and not is_busy:
                     yield self.taken(replace(move, begun=Delay(holder, task, collection, items)), kept)
-        if BACKUP in holders and move.effect and move.effect.exchanges and all(each.holder != BACKUP for each in state.delays):
+        if BACKUP in holders and move.effect and move.effect.exchanges and all(delay.holder != BACKUP for delay in state.delays):
             yield self.taken(replace(move, begun=Delay(BACKUP, A_USER, "", states.in_etcd(state.items))), kept)
 
     def _live(self, delays: Delays, items: Items) -> tuple[Delays, str | None]:
-        """Return the delays that can still change these objects, and the bound that they exceed. A failure ends a sync."""
+        """Return the delays that can still change these objects, and the bound that they exceed, if any."""
         live = []
         beyond = None
         for delay in delays:
             if delay.is_in_flight:
+                # A sync stops at its first failure, so the requests after a futile one are never sent.
                 requests = tuple(takewhile(partial(self._may_succeed, items), delay.items))
-                live += [delay._replace(items=requests)] if requests else []
+                if requests:
+                    live.append(delay._replace(items=requests))
             elif not self._is_spent(delay, items):
                 current = states.in_etcd(items) if delay.holder == BACKUP else concerned(items, delay.task, delay.collection)
-                beyond = LAG if states.missed(delay.items, current) > self.settings.lag else beyond
+                if states.missed(delay.items, current) > self.settings.lag:
+                    beyond = LAG
                 live.append(delay)
         return shared(tuple(live)), beyond
 
@@ -252,7 +274,7 @@ class Steps:
         return not reductions.is_futile(request, self.syncs.served(items, request).served.code)
 
     def _is_spent(self, delay: Delay, items: Items) -> bool:
-        """Whether a stale cache lets a controller change nothing, and all else that it reads stays as it is."""
+        """Whether a stale cache causes no write now, and never will, because the controller's other inputs cannot change."""
         if SCALINGS in self.settings.allowed or not delay.collection:
             return False
         owners = concerned(items, delay.task, delay.task.kind)
@@ -261,72 +283,76 @@ class Steps:
 
     def _of_delay(self, state: State, delay: Delay) -> Iterator[Move]:
         """Yield the moves that use a delay, or end it."""
-        without = State(state.items, tuple([each for each in state.delays if each is not delay]), state.left, state.past)
+        without_delay = State(state.items, tuple([other for other in state.delays if other is not delay]), state.left, state.past)
 
         def move(name: str, after: State, effect: Effect) -> Move:
             return Move(name, after, delay.task, effect, (), delay.holder, None, delay)
 
         if delay.is_in_flight:
             effect = self.syncs.sent(state.items, delay.items[0])
-            goes_on = delay.items[1:] and effect.exchanges[0].served.code < 400
-            rest = delay._replace(items=delay.items[1:]) if goes_on else None
-            yield from self.with_misses(state, move(ARRIVE, without, effect), self._awaited(delay.task.kind), rest)
+            continues = delay.items[1:] and effect.exchanges[0].served.code < 400
+            rest = delay._replace(items=delay.items[1:]) if continues else None
+            yield from self.with_misses(state, move(ARRIVE, without_delay, effect), self._awaited(delay.task.kind), rest)
         elif delay.holder in (CURRENT, FORMER):
             for sync in self.syncs.stale(state.items, delay.task, delay.collection, delay.items):
                 # A delay is good for one sync, unless the controller fails to wait for its own writes.
                 has_written = any(key.startswith(f"{delay.collection}/") for key in sync.effect.changed)
-                after = state if has_written and delay.collection not in sync.awaited else without
+                after = state if has_written and delay.collection not in sync.awaited else without_delay
                 yield from self.with_misses(state, move(STALE, after, sync.effect), sync.awaited)
         if delay.holder == FORMER or not delay.is_in_flight:
             name = EXIT if delay.is_in_flight else CATCH_UP
-            yield self.taken(move(name, without, effect_of()))
+            yield self.taken(move(name, without_delay, effect_of()))
 
     def _paid(self, items: Items, left: Left) -> tuple[tuple[tuple[str, str | None, Effect, Left], ...], tuple[Move, ...]]:
-        """Return the operations that the budgets allow, each with what is left then, and the moves that they do not allow."""
+        """Return the affordable operations, each with the budgets after it, and dropped moves for the others."""
         affordable = []
-        others = []
+        over_budget = []
         for name, costs, effect in self._operations(items):
             if costs is None or costs == UPDATES:
                 affordable.append((name, costs, effect, left))
             elif getattr(left, costs):
                 affordable.append((name, costs, effect, _less(left, costs)))
             else:
-                others.append(dropped(name, costs))
-        return tuple(affordable), shared((*others, *([] if left.delays else [dropped(BEGIN, DELAYS)])))
+                over_budget.append(dropped(name, costs))
+        if not left.delays:
+            over_budget.append(dropped(BEGIN, DELAYS))
+        return tuple(affordable), shared(tuple(over_budget))
 
     def _operations(self, items: Items) -> list[tuple[str, str | None, Effect]]:
         """Return what users, the clock and the network of the nodes can do: the name, the budget, and the effect."""
-        found: list[tuple[str, str | None, Effect]] = []
+        operations: list[tuple[str, str | None, Effect]] = []
         for name, costs, request in self.settings.workload.operate(items, self.settings.replicas):
             if costs == UPDATES or costs in self.settings.allowed:
                 effect = self.syncs.sent(items, request)
                 if effect.changed:  # A budget may refuse an eviction.
-                    found.append((name, costs, effect))
+                    operations.append((name, costs, effect))
         clock = next(iter(of(items, CLOCKS)), None)
         if clock is not None and clock.value["minutes"] < SCHEDULED_TIMES:
-            found.append((TICK, UPDATES, effect_of((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
-        for node in of(items, "nodes") if OUTAGES in self.settings.allowed else ():
+            operations.append((TICK, UPDATES, effect_of((), ((clock, make_clock(clock.value["minutes"] + 1)),))))
+        if OUTAGES not in self.settings.allowed:
+            return operations
+        for node in of(items, "nodes"):
             outage = Item.of({"kind": "Outage", "metadata": {"name": node.name}})
             if outage in items:
-                found.append((RECONNECT, None, effect_of((), ((outage, None),))))
+                operations.append((RECONNECT, None, effect_of((), ((outage, None),))))
             else:
-                found.append((DISCONNECT, OUTAGES, effect_of((), ((None, outage),))))
-        return found
+                operations.append((DISCONNECT, OUTAGES, effect_of((), ((None, outage),))))
+        return operations
 
 
 @cache
 def prefixes(effect: Effect) -> list[tuple[Effect, Items]]:
     """Return for each write of a sync the effect of the requests before it, and the requests from there on."""
-    writes = [number for number, each in enumerate(effect.exchanges) if each.has_changed]
-    requests = [states.postponed(each) for each in effect.exchanges]
+    writes = [number for number, exchange in enumerate(effect.exchanges) if exchange.has_changed]
+    requests = [states.postponed(exchange) for exchange in effect.exchanges]
     return [(effect_of(effect.exchanges[:at], effect.outside), tuple(requests[at : writes[-1] + 1])) for at in writes]
 
 
 @cache
 def _finishes_job(effect: Effect) -> bool:
     """Whether a controller has finished a Job. It skips that Job until it observes the write (finishedJobExpectations)."""
-    written = [each.served.after for each in effect.exchanges if each.has_changed and each.served.code < 400]
-    return any(each is not None and each.collection == "jobs" and is_finished(each.value) for each in written)
+    written = [exchange.served.after for exchange in effect.exchanges if exchange.has_changed and exchange.served.code < 400]
+    return any(item is not None and item.collection == "jobs" and is_finished(item.value) for item in written)
 
 
 def _blocks(delay: Delay, task: Task) -> bool:
@@ -345,7 +371,7 @@ def dropped(name: str, bound: str) -> Move:
 
 
 def spent(state: State, budget: str) -> State | None:
-    """Return the state with one less of a budget, None if it is used up."""
+    """Return the state with a budget decremented, or None if that budget is used up."""
     return State(state.items, state.delays, _less(state.left, budget), state.past) if getattr(state.left, budget) else None
 
 
@@ -362,10 +388,10 @@ def _anonymous(past: Past) -> Past:
 
 @lru_cache(1 << 16)
 def _missable(items: Items, effect: Effect, *, has_garbage: bool) -> list[tuple[Task, str, Items]]:
-    """Return the tasks and collections whose objects an effect changes, each with these objects before."""
-    changes = [(each.before, each.served.after) for each in effect.exchanges if each.has_changed]
-    changed = tuple([one for change in (*changes, *effect.outside) for one in change if one])
-    tasks = [Task(each.collection, each.name) for each in items if each.collection in OWNERS]
+    """Return each cache that can miss an effect: its task, its collection, and its objects before the effect."""
+    changes = [(exchange.before, exchange.served.after) for exchange in effect.exchanges if exchange.has_changed]
+    changed = tuple([version for change in (*changes, *effect.outside) for version in change if version])
+    tasks = [Task(item.collection, item.name) for item in items if item.collection in OWNERS]
     caches = [(task, collection) for task in tasks for collection in OWNERS[task.kind].collections]
     if has_garbage and tasks:
         caches.append((COLLECTOR_OF_OWNER, "pods"))

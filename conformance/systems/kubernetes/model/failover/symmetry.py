@@ -1,6 +1,11 @@
-"""Names pods and nodes by their place in a state, so that states which differ only in these names are one.
+"""Symmetry reduction for the failover model: canonical names for pods and nodes.
 
-Any renaming gives an equivalent state. If two equivalent states are named differently, the search only takes longer.
+A state with `pod-0` on `node-1` behaves like the one with that pod on `node-0`, so only one of them needs to be explored.
+`canonical` sorts the nodes, and then the pods, by the shapes of the objects that mention them, and numbers them in that order.
+Where there are ties, `automorphisms` lists the renamings that change nothing, with which `state` canonicalizes the delays.
+
+The result need not be perfect. Any renaming gives an equivalent state, and if two equivalent states get different names, the
+search only takes longer.
 """
 
 from __future__ import annotations
@@ -26,9 +31,9 @@ def canonical(items: Sequence[Item]) -> tuple[Items, Renaming]:
 
 
 def compacted(items: Sequence[Item]) -> tuple[Items, Renaming]:
-    """Like `canonical`, without symmetry: nodes keep their names, and pods their order."""
-    tokens = sorted({token for each in items for token in each.tokens}, key=lambda token: (len(token), token))
-    pods = [each for each in tokens if each.startswith("pod")]
+    """Close the gaps in the numbers of pods. This replaces `canonical` if symmetry reduction is off."""
+    tokens = sorted({token for item in items for token in item.tokens}, key=lambda token: (len(token), token))
+    pods = [token for token in tokens if token.startswith("pod")]
     renaming = Renaming.of(tuple(({token: token for token in tokens} | _numbered("pod", pods)).items()))
     return renamed(items, renaming), renaming
 
@@ -36,8 +41,10 @@ def compacted(items: Sequence[Item]) -> tuple[Items, Renaming]:
 @cache
 def automorphisms(items: Items) -> tuple[Renaming, ...]:
     """Return the renamings that leave canonical objects as they are, except for the identity."""
-    found = [each for each in islice(_renamings(items, _orders), AUTOMORPHISMS_MAX) if [*each] != [*each.values()]]
-    return tuple([each for each in found if renamed(items, each) == items])
+    candidates = [
+        renaming for renaming in islice(_renamings(items, _orders), AUTOMORPHISMS_MAX) if [*renaming] != [*renaming.values()]
+    ]
+    return tuple([renaming for renaming in candidates if renamed(items, renaming) == items])
 
 
 def renamed(items: Iterable[Item], renaming: Renaming) -> Items:
@@ -50,24 +57,25 @@ def _renamings(
 ) -> Iterator[Renaming]:
     """Yield renamings that sort nodes by what mentions them, and then pods by that and by their nodes."""
     shapes: dict[str, list[int]] = {}
-    places: dict[str, str] = {}
+    node_by_pod: dict[str, str] = {}
     for item in sorted(items, key=BY_SHAPE):
         for token in item.tokens:
             shapes.setdefault(token, []).append(item.shape)
         if item.node in shapes:
-            places[item.uid] = item.node
+            node_by_pod[item.uid] = item.node
     tokens = sorted(shapes)
+    # All tokens "node-N" sort before all tokens "pod-N".
     first_pod = bisect(tokens, "pod")
     for nodes in orders(tokens[:first_pod], shapes.__getitem__):
-        ranks = {pod: (shapes[pod], nodes.index(places[pod]) if pod in places else -1) for pod in tokens[first_pod:]}
+        ranks = {pod: (shapes[pod], nodes.index(node_by_pod[pod]) if pod in node_by_pod else -1) for pod in tokens[first_pod:]}
         for pods in orders(tokens[first_pod:], ranks.__getitem__):
             yield _in_order(tuple(nodes), tuple(pods))
 
 
 def _orders(tokens: list[str], key: Callable[[str], Any]) -> Iterator[list[str]]:
-    """Yield the ways to sort tokens, of which some have equal keys."""
-    ties = [islice(permutations(some), AUTOMORPHISMS_MAX) for _, some in groupby(sorted(tokens, key=key), key)]
-    return ([*chain(*each)] for each in product(*ties))
+    """Yield the sorted orders of tokens that differ in how they break ties."""
+    ties = [islice(permutations(tied), AUTOMORPHISMS_MAX) for _, tied in groupby(sorted(tokens, key=key), key)]
+    return ([*chain(*choice)] for choice in product(*ties))
 
 
 @cache

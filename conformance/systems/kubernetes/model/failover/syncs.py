@@ -1,6 +1,12 @@
-"""What components and users can do to the objects of a state.
+"""Computes the syncs that components can run in a state of the failover model.
 
-Each kind of component is shown only the objects that concern it, and its syncs are computed once for all states that have these.
+A *task* is one key of one component, such as the ReplicaSet controller's key `web`. `Syncs` lists the tasks of a state, runs
+each through the code of `impl/` (`components`), and returns the `Effect`s of those that change something. A sync can run with
+an up-to-date cache (`fresh`), with a stale one (`stale`), or with a lost response (`failed`). `steps` and `faults` turn the
+results into transitions.
+
+Running `impl/` is slow, so syncs are memoized in layers: by the objects that concern the component (`scopes`), by what it
+actually reads (`dialogue`), and up to the names of pods and nodes (`aliases`).
 """
 
 from __future__ import annotations
@@ -63,7 +69,7 @@ ALL_CACHED = frozenset([collection for owner in OWNERS.values() for collection i
 
 
 class Task(NamedTuple):
-    """A key of a component. The `kind` of a workload's controller is its collection."""
+    """One key in the work queue of one component. The `kind` of a workload controller is its collection."""
 
     kind: str
     name: str = ""
@@ -72,7 +78,9 @@ class Task(NamedTuple):
     @property
     def process(self) -> str:
         """The kind of process that it runs in."""
-        return KUBELET if self.kind == HEARTBEAT else self.kind if self.kind in (SCHEDULER, KUBELET, USER) else MANAGER
+        if self.kind == HEARTBEAT:
+            return KUBELET
+        return self.kind if self.kind in (SCHEDULER, KUBELET, USER) else MANAGER
 
 
 class Sync(NamedTuple):
@@ -84,7 +92,7 @@ class Sync(NamedTuple):
 
 
 class Lost(NamedTuple):
-    """The request of a sync with this number gets no response. It may have been applied all the same."""
+    """A lost response: the index of the request within its sync, and whether that request was applied nevertheless."""
 
     number: int
     is_applied: bool
@@ -98,9 +106,12 @@ class Syncs:
         self._bugs = bugs
         self._dialogue = cache(lambda task: Dialogue(partial(self._with_aliases, task)))
         self._anonymous = cache(lambda task: Dialogue(self._function(task)))
-        self._exchange, self._of_tasks, self._of_nodes = cache(self._exchanged), cache(self._all), cache(self._on_nodes)
+        self._exchange = cache(self._exchanged)
+        self._of_tasks = cache(self._all)
+        self._of_nodes = cache(self._on_nodes)
         self._with_cache = lru_cache(1 << 18)(self._stale)
-        self._removal, self.failed = cache(self._emptied), cache(self._failed)
+        self._removal = cache(self._emptied)
+        self.failed = cache(self._failed)
         self._is_done = cache(self._has_no_work)
 
     def fresh(self, items: Items) -> tuple[Sync, ...]:
@@ -131,7 +142,7 @@ class Syncs:
     def find_awaited(self, kind: str) -> frozenset[str]:
         """Return the collections whose writes the controller of a kind observes before it syncs the same key again."""
         expects = self.make_controller(kind).expects if kind in OWNERS else None
-        return ALL_CACHED if expects is None else frozenset([each.plural for each in expects])
+        return ALL_CACHED if expects is None else frozenset([resource.plural for resource in expects])
 
     def sent(self, items: Items, request: Item) -> Effect:
         """Return the effect of a single request."""
@@ -140,13 +151,13 @@ class Syncs:
         return effect_of((self.served(items, request),))
 
     def served(self, items: Items, request: Item) -> Exchange:
-        """Return what the API server makes of a single request."""
+        """Serve a single request, and return the exchange."""
         return self._exchange(request, _by_key(items).get(request.key), 0)[0]
 
     def removals(self, items: Items) -> tuple[Effect, ...]:
         """Return the syncs by which kubelets remove the pods that are leaving."""
         pods = filter(shortcuts.is_leaving, items)
-        return tuple([each for pod in pods for each in self._removal(scopes.of_node(items, pod.node), pod)])
+        return tuple([effect for pod in pods for effect in self._removal(scopes.of_node(items, pod.node), pod)])
 
     def _evict(self, items: Items, request: Item) -> Effect:
         pod = _by_key(items)[request.key]
@@ -159,7 +170,7 @@ class Syncs:
         return sync is None and not end.is_requeued
 
     def _emptied(self, items: Items, pod: Item) -> tuple[Effect, ...]:
-        """Return the syncs of a pod after which its node has nothing left; none if its kubelet does not get there."""
+        """Return the kubelet's syncs that remove a terminating pod. Return none unless they leave its node empty."""
         task = Task(KUBELET, pod.uid, pod.node)
         effects = list[Effect]()
         for _ in range(REMOVAL_SYNCS):
@@ -167,35 +178,36 @@ class Syncs:
                 if sync.task == task and not sync.effect.successes:
                     effects.append(sync.effect)
                     items = applied(items, sync.effect.named)
-        return tuple(effects) if all(each.collection == "nodes" for each in items) else ()
+        return tuple(effects) if all(item.collection == "nodes" for item in items) else ()
 
     def _on_nodes(self, items: Items) -> tuple[Sync, ...]:
-        of_single = [self._of_tasks(_node_tasks, scopes.of_node(items, each.name)) for each in of(items, "nodes")]
-        return sum(of_single, self._of_tasks(_cluster_tasks, scopes.of_control_plane(items)))
+        """Return the syncs of the scheduler and the node lifecycle controller, followed by those for each node."""
+        per_node = [self._of_tasks(_node_tasks, scopes.of_node(items, node.name)) for node in of(items, "nodes")]
+        return sum(per_node, self._of_tasks(_cluster_tasks, scopes.of_control_plane(items)))
 
     def _all(self, tasks: Callable[[Items], Iterable[Task]], items: Items) -> tuple[Sync, ...]:
         reader = _Reader(_by_collection(items))
-        return tuple([each for task in tasks(items) for each in self._with_ties(items, task, reader)])
+        return tuple([sync for task in tasks(items) for sync in self._with_ties(items, task, reader)])
 
     def _stale(self, items: Items, task: Task, collection: str, cached: Items) -> tuple[Sync, ...]:
         reader = _Reader(_by_collection(items) | {collection: _others(items, task, collection) + cached})
         return self._with_ties(items, task, reader)
 
     def _failed(self, items: Items, sync: Sync, lost: Lost) -> Sync:
-        """Return a fresh sync as it goes on when one of its requests gets no response."""
+        """Run a fresh sync again, and withhold the response to one of its requests."""
         reader = _Reader(_by_collection(items)).with_first(_deleted(sync.effect))
         return self._run(items, sync.task, reader, lost) or sync._replace(effect=effect_of())
 
     def _with_ties(self, items: Items, task: Task, reader: _Reader) -> tuple[Sync, ...]:
-        """Return the sync. If it deletes pods, it could also choose others that it cannot tell apart from these."""
+        """Run a sync. If it deletes pods, also run it for every other choice among pods that it cannot tell apart."""
         sync = self._run(items, task, reader)
         if sync is None:
             return ()
         if task.kind not in OWNERS or not (deleted := _deleted(sync.effect)):
             return (sync,)
         pods = reader.collections.get("pods", ())
-        shapes = {each.shape for each in pods if each.uid in deleted}
-        choices = [*combinations([each.uid for each in pods if each.shape in shapes], len(deleted))]
+        shapes = {pod.shape for pod in pods if pod.uid in deleted}
+        choices = [*combinations([pod.uid for pod in pods if pod.shape in shapes], len(deleted))]
         others = [self._run(items, task, reader.with_first(first)) for first in choices]
         return tuple(dict.fromkeys([sync, *filter(None, others)]))
 
@@ -208,17 +220,18 @@ class Syncs:
         stored = _by_key(items)
         written = dict[str, Item | None]()
 
-        def ask(question: Any) -> Hashable:
-            if type(question) is not Item:
-                return reader.answer(question)
-            key = question.key
+        def ask(query: Any) -> Hashable:
+            # An Item is a request to the API server. Any other query reads the cache.
+            if type(query) is not Item:
+                return reader.answer(query)
+            key = query.key
             before = written[key] if key in written else stored.get(key)
-            if before is not None and question.value["method"] == "DELETE":
-                question = reader.note_target(question, before)
-            exchange, reply = self._exchange(question, before, len(exchanges))
+            if before is not None and query.value["method"] == "DELETE":
+                query = reader.note_target(query, before)
+            exchange, reply = self._exchange(query, before, len(exchanges))
             if lost is not None and lost.number == len(exchanges):
                 served = NO_RESPONSE._replace(after=exchange.served.after if lost.is_applied else before)
-                exchange = Exchange(question, before, served)
+                exchange = Exchange(query, before, served)
                 reply = Reply(NO_RESPONSE, lost.is_applied)
             exchanges.append(exchange)
             if (after := exchange.served.after) is not before:
@@ -235,14 +248,14 @@ class Syncs:
         return Sync(task, effect_of(tuple(exchanges), outside), end.awaited), end
 
     def _exchanged(self, request: Item, before: Item | None, number: int) -> tuple[Exchange, Reply]:
-        """Serve the request of a sync that has this number."""
+        """Serve the request with the index `number` within its sync."""
         served = self._api.serve(request, before, f"pod-{FIRST_NEW + number}")
         has_changed = served.after is not before and served.code < 400
         return Exchange(request, before, served), Reply(served._replace(after=None), has_changed)
 
     def _with_aliases(self, task: Task, ask: Ask) -> End:
         aliases = Aliases()
-        name, node = [aliases[each] if TOKEN.fullmatch(each) else each for each in (task.name, task.node)]
+        name, node = [aliases[part] if TOKEN.fullmatch(part) else part for part in (task.name, task.node)]
         return aliases.run(self._anonymous(Task(task.kind, name, node)), ask)
 
     def _function(self, task: Task) -> Callable[[Ask], End]:
@@ -268,48 +281,48 @@ def _key_of(task: Task) -> Hashable:
 
 
 class _Reader:
-    """Answers the questions of components."""
+    """The informer cache that a sync reads."""
 
     def __init__(self, collections: dict[str, Items]) -> None:
         self.collections = collections
 
     def with_first(self, uids: Sequence[str]) -> _Reader:
         """Return a reader whose lists begin with the pods that have these uids."""
-        pods = sorted(self.collections.get("pods", ()), key=lambda each: each.uid not in uids)
+        pods = sorted(self.collections.get("pods", ()), key=lambda pod: pod.uid not in uids)
         return _Reader(self.collections | {"pods": tuple(pods)})
 
     def note_target(self, request: Item, stored: Item) -> Item:
-        """Return a request with the uid of the cached object for which it was made, if the stored one has replaced that."""
+        """Tag a request with the UID of the cached object that it is meant for, if a namesake has replaced that in the store."""
         for cached in self.collections.get(stored.collection, ()):
             if cached.key == stored.key and cached.uid != stored.uid:
                 return Item.of(request.value | {"about": cached.uid})
         return request
 
-    def answer(self, question: Select | str) -> Hashable:
-        if isinstance(question, Select):
-            return _selected(self.collections.get(question.collection, ()), question)
-        if question == UNREACHABLE:
-            return tuple([each.name for each in self.collections.get(OUTAGES, ())])
-        assert question == PLACED
-        return tuple(sorted(filter(None, map(components.placed, self.collections.get("pods", ()))), key=lambda each: each.node))
+    def answer(self, query: Select | str) -> Hashable:
+        if isinstance(query, Select):
+            return _selected(self.collections.get(query.collection, ()), query)
+        if query == UNREACHABLE:
+            return tuple([outage.name for outage in self.collections.get(OUTAGES, ())])
+        assert query == PLACED
+        return tuple(sorted(filter(None, map(components.placed, self.collections.get("pods", ()))), key=lambda pod: pod.node))
 
 
 @lru_cache(1 << 18)
-def _selected(items: Items, question: Select) -> Items:
-    return tuple([each for each in items if question.value in _indexed(each, question.index)])
+def _selected(items: Items, query: Select) -> Items:
+    return tuple([item for item in items if query.value in _indexed(item, query.index)])
 
 
 @lru_cache(1 << 14)
 def _by_key(items: Items) -> dict[str, Item]:
-    return {each.key: each for each in items}
+    return {item.key: item for item in items}
 
 
 @lru_cache(1 << 14)
 def _by_collection(items: Items) -> dict[str, Items]:
-    found: dict[str, Items] = {}
-    for each in items:
-        found[each.collection] = (*found.get(each.collection, ()), each)
-    return found
+    groups: dict[str, Items] = {}
+    for item in items:
+        groups[item.collection] = (*groups.get(item.collection, ()), item)
+    return groups
 
 
 @cache
@@ -318,15 +331,15 @@ def _indexed(item: Item, index: Index) -> frozenset[Hashable]:
 
 
 def _workload_tasks(items: Items) -> Iterator[Task]:
-    yield from (Task(each.collection, each.name) for each in items if each.collection in OWNERS)
-    yield from (Task(RELEASE, each.name) for each in of(items, "pods") if is_tracked(each.value))
-    yield from (Task(collector_of(each.collection), each.name) for each in _find_garbage(items))
-    yield from (Task(CLAIM_PROTECTION, each.name) for each in of(items, CLAIMS) if is_deleted(each.value))
+    yield from (Task(item.collection, item.name) for item in items if item.collection in OWNERS)
+    yield from (Task(RELEASE, item.name) for item in of(items, "pods") if is_tracked(item.value))
+    yield from (Task(collector_of(item.collection), item.name) for item in _find_garbage(items))
+    yield from (Task(CLAIM_PROTECTION, item.name) for item in of(items, CLAIMS) if is_deleted(item.value))
 
 
 def _find_garbage(items: Items) -> Iterator[Item]:
     """Yield the objects that concern the garbage collector: an owner that is being deleted, and what has no live owner."""
-    alive = {each.uid for each in items if each.collection not in NOT_STORED and not is_deleted(each.value)}
+    alive = {item.uid for item in items if item.collection not in NOT_STORED and not is_deleted(item.value)}
     for item in items:
         is_deleted_owner = item.collection == "replicasets" and item.uid not in alive
         if is_deleted_owner or (item.owner and item.owner not in alive):
@@ -342,12 +355,12 @@ def _node_tasks(items: Items) -> Iterator[Task]:
     """Yield the keys of kubelets and of evictions. While no node has failed, they concern only pods."""
     nodes = of(items, "nodes")
     pods = of(items, "pods")
-    unreachable = {each.name for each in of(items, OUTAGES)}
-    on_nodes = dict.fromkeys([(each.uid, each.node) for each in (*pods, *of(items, CONTAINERS)) if each.node])
+    unreachable = {outage.name for outage in of(items, OUTAGES)}
+    on_nodes = dict.fromkeys([(item.uid, item.node) for item in (*pods, *of(items, CONTAINERS)) if item.node])
     yield from (Task(KUBELET, uid, node) for uid, node in on_nodes if node not in unreachable)
     if not all(map(is_healthy, nodes)):
-        yield from (Task(EVICTION, each.name) for each in pods if each.node)
-        yield from (Task(HEARTBEAT, node=each.name) for each in nodes if each.name not in unreachable)
+        yield from (Task(EVICTION, pod.name) for pod in pods if pod.node)
+        yield from (Task(HEARTBEAT, node=node.name) for node in nodes if node.name not in unreachable)
 
 
 @cache
@@ -366,20 +379,20 @@ def concerned(items: Items, task: Task, collection: str) -> Items:
 def _owned(items: Items, task: Task, collection: str) -> Items:
     """Return the owner that a key names, or what it owns. The one budget covers all pods, and all claims have one StatefulSet."""
     if collection == task.kind:
-        return tuple([each for each in items if each.collection == collection and each.name == task.name])
+        return tuple([item for item in items if item.collection == collection and item.name == task.name])
     if task.kind == BUDGETS or collection == CLAIMS:
         return tuple(of(items, collection))
-    return tuple([each for each in items if each.collection == collection and each.owner.partition(":")[2] == task.name])
+    return tuple([item for item in items if item.collection == collection and item.owner.partition(":")[2] == task.name])
 
 
 @lru_cache(1 << 16)
 def _others(items: Items, task: Task, collection: str) -> Items:
     """Return the objects in a collection that a key is not about."""
     owned = _owned(items, task, collection)
-    return tuple([each for each in of(items, collection) if each not in owned])
+    return tuple([item for item in of(items, collection) if item not in owned])
 
 
 @cache
 def _deleted(effect: Effect) -> tuple[str, ...]:
-    deletions = [each.before for each in effect.exchanges if each.request.value["method"] == "DELETE"]
-    return tuple([each.uid for each in deletions if each and each.collection == "pods"])
+    deletions = [exchange.before for exchange in effect.exchanges if exchange.request.value["method"] == "DELETE"]
+    return tuple([item.uid for item in deletions if item and item.collection == "pods"])
