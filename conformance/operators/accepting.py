@@ -32,7 +32,8 @@ def accept(file: str, groups: Iterable[str]) -> None:
         with open(file, encoding="utf-8-sig", newline="") as source:
             text = source.read()
         for group in new:
-            before, text = yaml.safe_load(text), with_group(text, group)
+            before = yaml.safe_load(text)
+            text = with_group(text, group)
             accepted = before.get(KEY) or []
             if isinstance(accepted, str):
                 accepted = [accepted]
@@ -46,7 +47,7 @@ def accept(file: str, groups: Iterable[str]) -> None:
 
 
 def with_group(text: str, group: str) -> str:
-    """Return the text of a plan with a group appended to `accept`, whether that is missing, null, or a list of any style."""
+    """Return the text of a plan with a group appended to `accept`, in whichever form the plan has that key."""
     root = yaml.compose(text, yaml.SafeLoader)
     assert isinstance(root, yaml.MappingNode)  # the plan has been read
     newline = "\r\n" if "\r\n" in text else "\n"

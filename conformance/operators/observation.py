@@ -1,4 +1,11 @@
-"""What the oracles compare of a run: its normalised states, and what was created, deleted and rewritten on the way."""
+"""Condenses the raw record of one operator test into an `Observation`, which can be compared between runs.
+
+It has the normalised state after each step (states.py). Final states alone would miss harm that is done on the way, such as a
+volume that is deleted and recreated, or a regenerated password. So it also counts the creations and deletions of each object,
+and lists the values that the operator has overwritten.
+
+reference.py learns from the observations of fault-free runs, and oracles.py checks those of tests.
+"""
 
 from __future__ import annotations
 
@@ -56,10 +63,13 @@ class Observer:
 
 
 class Observation(NamedTuple):
-    """A run in normalised form.
+    """A run in normalised form. Objects are identified by their normalised names.
 
-    `counts` says how often each name was CREATED and DELETED, `by_components` which ones built-in controllers have created.
-    `undone` has what a former leader has created and has not lasted, `newer` what was deleted in place of a predecessor.
+    - `authored`: the objects that the operator or the plan has written.
+    - `counts`: how often each name was CREATED and DELETED.
+    - `by_components`: the objects that built-in controllers have created.
+    - `undone`: the objects that a former leader has created, and that were removed again.
+    - `newer`: the objects that were deleted by a request meant for an earlier object of the same name.
     """
 
     states: Sequence[State | None]
@@ -76,46 +86,55 @@ class Observation(NamedTuple):
         observer = Observer(random_names, literal)
         states = []
         followed = 0
+        # The extra round at the end follows the writes after the last converged state.
         for step, state in enumerate((*record.states, None)):
             while followed < len(record.writes) and (record.writes[followed].step <= step or step == len(record.states)):
                 observer.follow(record.writes[followed])
                 followed += 1
             states.append(None if state is None else (known or {}).get(step) or observer.state(state))
         normaliser = observer.normaliser
-        counts, undone = _counts(record.writes, normaliser, {each.step for each in record.test.faults if each.kind == "freeze"})
-        made = (normaliser.name(each.new) for each in record.writes if each.new and not each.old and each.actor not in AUTHORS)
+        counts, undone = _counts(
+            record.writes, normaliser, {fault.step for fault in record.test.faults if fault.kind == "freeze"}
+        )
+        made = (
+            normaliser.name(creation.new)
+            for creation in record.writes
+            if creation.new and not creation.old and creation.actor not in AUTHORS
+        )
         newer = frozenset(normaliser.name(subject_of(write)) for write in record.writes if write.hits_newer_uid)
         rewrites = [*_rewrites(record.writes, normaliser)]
         return cls(states[:-1], frozenset(observer.authored), counts, frozenset(made), undone, newer, rewrites)
 
     def counted(self, authored: frozenset[str]) -> Counter[tuple[str, str]]:
-        """The counts in a form that is the same in each run. `authored` has what is written in the runs without a fault.
+        """Return the counts in a form that is stable between runs. `authored` is that of the fault-free runs.
 
         The names that built-in controllers choose depend on which templates they have observed, so only their kinds count.
         """
         by_name = authored | (self.authored - self.by_components)
         found = Counter[tuple[str, str]]()
-        for (what, name), count in self.counts.items():
+        for (verb, name), count in self.counts.items():
             if name in by_name:
-                found[what, name] += count
+                found[verb, name] += count
             elif (kind := name.partition(" ")[0]) not in PLACED:
-                found[what, f"{kind} *"] += count
+                found[verb, f"{kind} *"] += count
         return found
 
 
 def subject_of(write: RecordedWrite) -> Object:
-    """The object after a write, or before its deletion."""
+    """Return the object after a write, or before its deletion."""
     return write.new or write.old or {}
 
 
 def _counts(
     writes: Sequence[RecordedWrite], normaliser: Normaliser, frozen_steps: Container[int]
 ) -> tuple[Counter[tuple[str, str]], frozenset[str]]:
-    """Count creations and deletions, except for two that no operator can avoid, and their dependents.
+    """Count creations and deletions. Also return the names of a former leader's creations that were undone.
 
-    A cache may still have an owner that is deleted, and the garbage collector removes what is created for it. And nothing fences
-    a former leader, whose successor can only remove what it creates. One that resumes with a lagging watch undoes the work
-    of its successor, so in the rest of such a step only the deletion of data counts.
+    No operator can avoid the following, so these objects and their dependents are not counted:
+
+    - A stale cache may still contain a deleted owner. The garbage collector removes what is created for it.
+    - Nothing fences a former leader, and its successor can only remove what it creates. If it resumes with a lagging watch, it
+      undoes its successor's work, so in the rest of that step only volumes and their claims count.
     """
     counts: Counter[tuple[str, str]] = Counter()
     removed = {write.old["metadata"]["uid"] for write in writes if write.old and not write.new}
@@ -129,7 +148,8 @@ def _counts(
         leader = max(leader, write.replica)
         metadata = value["metadata"]
         name = normaliser.name(value)
-        if 0 < write.replica < leader and write.step in frozen_steps:
+        is_by_former_leader = 0 < write.replica < leader
+        if is_by_former_leader and write.step in frozen_steps:
             contested_step = write.step
         if write.step == contested_step and value["kind"] not in WITH_DATA:
             excused.add(metadata["uid"])
@@ -137,7 +157,7 @@ def _counts(
             deleted.add(metadata["uid"])
         if not write.old and any(owner["uid"] in deleted | excused for owner in metadata.get("ownerReferences") or ()):
             excused.add(metadata["uid"])
-        elif not write.old and 0 < write.replica < leader and metadata["uid"] in removed:
+        elif not write.old and is_by_former_leader and metadata["uid"] in removed:
             excused.add(metadata["uid"])
             undone.add(name)
         if not (write.old and write.new) and metadata["uid"] not in excused and not is_derived(value):
@@ -148,7 +168,7 @@ def _counts(
 def _rewrites(writes: Sequence[RecordedWrite], normaliser: Normaliser) -> Iterator[Rewrite]:
     for write in writes:
         if write.actor == OPERATOR and write.old and write.new and not (write.point and write.point.resource.endswith("/status")):
-            if all(write.old.get(key) == each for key, each in write.new.items() if key not in ("status", "metadata")):
+            if all(write.old.get(key) == value for key, value in write.new.items() if key not in ("status", "metadata")):
                 continue
             before = normaliser.fields(write.old)
             after = normaliser.fields(write.new)

@@ -1,4 +1,8 @@
-"""How a campaign runs."""
+"""The options of `kubeproof operator`: how many faults a test has, which tests run, how long they wait, and where.
+
+`Options` is what a campaign (campaign.py) takes. `Configured` is the subset that a repository's configuration can set for
+`kubeproof verify`. The *patience* is how long a test waits for a silent operator to act, for example on a timer.
+"""
 
 from __future__ import annotations
 
@@ -30,9 +34,9 @@ class Configured(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def words_of(command: str | Sequence[str | os.PathLike[str]]) -> list[str]:
-    """The words of a command. A text is split as by a shell, but no shell runs it. Raises InvalidInput."""
+    """Return the words of a command. A string is split as by a shell, but no shell runs it. Raises InvalidInput."""
     try:
-        return shlex.split(command) if isinstance(command, str) else [os.fspath(each) for each in command]
+        return shlex.split(command) if isinstance(command, str) else [os.fspath(word) for word in command]
     except ValueError as error:
         raise InvalidInput("command", None, f"{error}: {command}") from None
 

@@ -1,4 +1,12 @@
-"""The oracles: what is wrong in a test, compared with the fault-free runs. Tests with the same effect get the same id."""
+"""The test oracles of `kubeproof operator`: they decide what went wrong in one run with a fault.
+
+Most compare the run with the fault-free ones (reference.py). The state after each step must be the same, no object may be
+created or deleted more often, and no random value such as a password may be regenerated. The others report a crash, a failure
+to converge, a request that RBAC denies, or a violated invariant or rule.
+
+One bug usually fails many tests and causes many differences. So a `Finding` separates causes from consequences, and its id is a
+hash of the causes alone. Tests with the same id form one group in the report.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +33,7 @@ NOT_RENEWED = "the value of the previous step"
 
 
 class Finding(NamedTuple):
-    """A violated property. `step` is where it shows, or None if it is about the whole test."""
+    """A violated property. `step` is where it appears, or None if it concerns the whole test."""
 
     id: str
     property: str
@@ -37,8 +45,8 @@ class Finding(NamedTuple):
 
     @classmethod
     def of(cls, property_: str, signature: Iterable[str], effect: str, step: int | None = None) -> Finding:
-        """Numbers are no part of the id: whether pod web-1 or web-2 is missing depends on the fault."""
-        parts = frozenset(re.sub(r"\d+", "N", each) for each in signature)
+        """Create a finding. Its id ignores numbers, since it depends on the fault whether pod web-1 or web-2 is missing."""
+        parts = frozenset(re.sub(r"\d+", "N", part) for part in signature)
         return cls(properties.group_id(property_, parts), property_, effect, step, signature=parts)
 
 
@@ -51,70 +59,75 @@ class Oracles(NamedTuple):
     def check(
         self, record: Record, broken: Mapping[str, int], known: Mapping[int, State] | None = None
     ) -> tuple[list[Finding], list[str]]:
-        """The findings of a test, causes before their consequences, and notes about differences that cannot matter.
+        """Return the findings of a test, causes before their consequences, and notes about harmless differences.
 
         `broken` has the plan's invariants that were violated, each with the step. `known` is as for `Observation.of`.
         """
         reference = self.reference
         run = Observation.of(record, reference.random_names, reference.literal, known)
         faults = happened(record)
-        found = [*self._of_denials(record), *ending_of(record), *(invariant(name, step) for name, step in broken.items())]
-        found += of_rules(record)
+        findings = [*self._of_denials(record), *ending_of(record), *(invariant(name, step) for name, step in broken.items())]
+        findings += of_rules(record)
         if newer := sorted(run.newer - reference.newer):
             effect = f"the operator deletes {_some(newer)}, but has observed only an earlier object of that name"
-            found.append(Finding.of(properties.NO_NEWER_UID_DELETED, newer, effect))
+            findings.append(Finding.of(properties.NO_NEWER_UID_DELETED, newer, effect))
         notes = [f"a former leader creates {name}, which is removed again" for name in run.undone]
         for step, state in enumerate(run.states):
             if state is not None:
                 wrong, harmless = self.of_state(faults, step, state, run.states[step - 1] if step else None, run.authored)
-                found += [wrong] if wrong else []
+                if wrong:
+                    findings.append(wrong)
                 notes += harmless
         if record.ending.reason == "step-rejected":
             step = record.ending.step
-            found.append(Finding.of(properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.ending.message, step))
-        explained = {each.object for finding in found for each in finding.differences if not each.path}
+            findings.append(Finding.of(properties.SAME_STATE, ["step", self.steps[step - 1].verb], record.ending.message, step))
+        explained = {difference.object for finding in findings for difference in finding.differences if not difference.path}
         if any(fault.kind == "touch" for fault in faults):
             # An operator may copy the new resourceVersion into a pod template, and the rollout is then right.
             explained |= {name for _, name in run.counted(reference.authored) if name not in run.authored}
-        found += self._of_counts(run, explained)
+        findings += self._of_counts(run, explained)
         if places := sorted({*reference.regenerated_in(run)} - reference.regenerated):
             fields = [f"{shown(path)} of {name}" for name, path in places]
-            found.append(Finding.of(properties.NO_VALUE_REGENERATED, fields, f"the operator generates {_some(fields)} anew"))
-        return found, sorted(set(notes))
+            findings.append(Finding.of(properties.NO_VALUE_REGENERATED, fields, f"the operator generates {_some(fields)} anew"))
+        return findings, sorted(set(notes))
 
     def of_state(
         self, faults: Sequence[Fault], step: int, state: State, previous: State | None, authored: Iterable[str]
     ) -> tuple[Finding | None, list[str]]:
-        """What is wrong in the state after a step, and notes.
+        """Return the finding for the state after a step, if it is wrong, and notes about harmless differences.
 
         `previous` is the state before the step, if it has converged. `authored` has the objects that the operator has written.
         """
         wrong = []
         notes = []
         subtle = []
-        for each in self.reference.expected[step].differences(state):
-            if each.path == ROLLOUT and not _is_rollout_missed(each, faults):
+        for difference in self.reference.expected[step].differences(state):
+            if difference.path == ROLLOUT and not _is_rollout_missed(difference, faults):
                 continue
-            if each.is_harmless:
-                notes.append(f"{shown(each.path)} of {each.object} differs")
-            elif any(self._is_left_by_skipped_step(each, fault, step) for fault in faults):
-                notes.append(f"{each.object} is missing if the operator never observes the step that causes it")
-            elif _is_subtle(each, state):
-                subtle.append(each)
+            if difference.is_harmless:
+                notes.append(f"{shown(difference.path)} of {difference.object} differs")
+            elif any(self._is_left_by_skipped_step(difference, fault, step) for fault in faults):
+                notes.append(f"{difference.object} is missing if the operator never observes the step that causes it")
+            elif _is_subtle(difference, state):
+                subtle.append(difference)
             else:
-                wrong.append(each)
+                wrong.append(difference)
         wrong = wrong or subtle or [*self._find_not_renewed(step, state, previous or {})]
         if not wrong:
             return None, notes
         # What built-in controllers make of a wrong object, and the status of a wrong spec, are consequences.
         known = self.reference.authored.union(authored)
-        causes = [each for each in wrong if each.object in known] or wrong
-        causes = [each for each in causes if each.path[:1] != ("status",)] or causes
+        causes = [difference for difference in wrong if difference.object in known] or wrong
+        causes = [difference for difference in causes if difference.path[:1] != ("status",)] or causes
         return _of_differences(causes, wrong, step), notes
 
     def behind(self, finding: Finding) -> list[Finding]:
-        """The wrong status that a finding has listed only as a consequence. Accepting the finding does not accept that."""
-        own = [each for each in finding.differences if each.path[:1] == ("status",) and each.object in self.reference.authored]
+        """Return a finding for a wrong status that was listed only as a consequence. Accepting the cause does not accept it."""
+        own = [
+            difference
+            for difference in finding.differences
+            if difference.path[:1] == ("status",) and difference.object in self.reference.authored
+        ]
         is_consequence = own and finding.differences[0].path[:1] != ("status",)
         return [_of_differences(own, own, finding.step or 0)] if is_consequence else []
 
@@ -126,9 +139,9 @@ class Oracles(NamedTuple):
                 yield Difference(*place, RENEWED, NOT_RENEWED)
 
     def _of_denials(self, record: Record) -> Iterator[Finding]:
-        """What is denied without any fault is reported once, not for each test."""
-        denied = [each for each in record.denied if not happened(record) or each not in self.reference.denied]
-        if requests := sorted({request_of(each) for each in denied if each.resource != "events"}):
+        """Yield a finding for denied requests. Those that are denied without a fault are not repeated for each test."""
+        denied = [request for request in record.denied if not happened(record) or request not in self.reference.denied]
+        if requests := sorted({request_of(request) for request in denied if request.resource != "events"}):
             yield Finding.of(properties.NO_DENIED_REQUEST, requests, f"RBAC denies the operator to {listed(requests)}")
 
     def _is_left_by_skipped_step(self, difference: Difference, fault: Fault, step: int) -> bool:
@@ -139,8 +152,11 @@ class Oracles(NamedTuple):
         """
         if difference.path or fault.span == 1 or step <= fault.step:
             return False
-        before, skipped = (self.reference.expected[each].shapes.get(difference.object) for each in (fault.step - 1, fault.step))
-        least, most = (max(each.counts) if each else 0 for each in (before, skipped))
+        before, skipped = (
+            self.reference.expected[number].shapes.get(difference.object) for number in (fault.step - 1, fault.step)
+        )
+        least, most = (max(shape.counts) if shape else 0 for shape in (before, skipped))
+        # No more objects may be missing than the skipped step would have added.
         if not 0 < int(difference.expected or 0) - int(difference.got or 0) <= most - least:
             return False
         first, second = self.steps[fault.step - 1 : fault.step + 1]
@@ -150,6 +166,7 @@ class Oracles(NamedTuple):
         return difference.object not in self.reference.authored or not is_new or second.verb == "delete"
 
     def _of_counts(self, run: Observation, explained: set[str]) -> Iterator[Finding]:
+        """Yield the findings for objects that were created or deleted more often than in any fault-free run."""
         usual = self.reference.counts
         counts = run.counted(self.reference.authored)
         for what, property_ in ((CREATED, properties.NO_EXTRA_CREATION), (DELETED, properties.NO_EXTRA_DELETION)):
@@ -186,42 +203,45 @@ def _is_rollout_missed(difference: Difference, faults: Sequence[Fault]) -> bool:
 
 
 def _of_differences(causes: Sequence[Difference], wrong: Sequence[Difference], step: int) -> Finding:
-    effect = f"{f'after step {step}' if step else 'before the first step'}, {_some([*dict.fromkeys(map(_effect, causes))])}"
+    when = f"after step {step}" if step else "before the first step"
+    effects = [*dict.fromkeys(map(_effect, causes))]
+    effect = f"{when}, {_some(effects)}"
     finding = Finding.of(properties.SAME_STATE, map(_signature, causes), effect, step)
-    return finding._replace(differences=sorted(wrong, key=lambda each: each not in causes))
+    return finding._replace(differences=sorted(wrong, key=lambda difference: difference not in causes))
 
 
 def happened(record: Record) -> tuple[Fault, ...]:
-    """The faults of a test that have reached their points."""
+    """Return the faults of a test whose injection points were reached."""
     return tuple(fault for fault, position in zip(record.test.faults, record.reached, strict=False) if position is not None)
 
 
 def invariant(name: str, step: int) -> Finding:
-    """The finding that an invariant of the plan is violated."""
+    """Return the finding that an invariant of the plan is violated."""
     return Finding.of(name, [name], f"the invariant {name} is violated in step {step}", step)
 
 
 def of_rules(record: Record) -> Iterator[Finding]:
-    """The findings that rules of Kubernetes are violated."""
+    """Yield a finding for each rule of Kubernetes that a test has violated."""
     for rule, (step, sentence, _) in record.violated_rules.items():
         yield Finding.of(rule, [rule], f"{rule} is violated in step {step}: {sentence}", step)
 
 
 def ending_of(record: Record) -> Iterator[Finding]:
-    """The finding that the operator has exited, has not started again, or has not converged."""
+    """Yield a finding if the operator has exited, has not started again, or has not converged."""
     reason, step, message, _ = record.ending
     if reason in ("exit", "no-start", "no-convergence"):
         yield Finding.of(properties.NO_EXIT if reason == "exit" else properties.CONVERGES, [reason], message, step)
 
 
 def request_of(denied: Denied) -> str:
-    """A verb and a resource, as `kubectl auth can-i` takes them."""
+    """Return the verb and resource of a request, as `kubectl auth can-i` takes them."""
     resource, slash, part = denied.resource.partition("/")
-    return f"{denied.verb} {resource}{'.' * bool(denied.group)}{denied.group}{slash}{part}"
+    group = f".{denied.group}" if denied.group else ""
+    return f"{denied.verb} {resource}{group}{slash}{part}"
 
 
 def value_of(difference: Difference, value: Value | None) -> str:
-    """One side of a difference. The data of Secrets and confidential fields are hidden: the setup may have real ones."""
+    """Format one side of a difference. Secrets and confidential fields are hidden, since the setup may have real ones."""
     if value is None:
         return "unchanged" if difference.object.endswith(OF_SETUP) else "absent"
     is_secret = difference.object.startswith("Secret ") and difference.path[0] == "data"
@@ -238,7 +258,7 @@ def _effect(difference: Difference) -> str:
     if path == ROLLOUT and got is None:
         return f"{name} is not rolled out or restarted in step {expected}"
     if path:
-        values = [" ".join(value_of(difference, each).split()) for each in (got, expected)]
+        values = [" ".join(value_of(difference, value).split()) for value in (got, expected)]
         is_short = max(map(len, values)) <= VALUE_LENGTH_MAX
         wanted = "but should be" if expected is None and name.endswith(OF_SETUP) else "not"
         return f"{shown(path)} of {name} " + (f"is {values[0]}, {wanted} {values[1]}" if is_short else "differs")
@@ -248,7 +268,10 @@ def _effect(difference: Difference) -> str:
 
 
 def _signature(difference: Difference) -> str:
-    """What accepting a group accepts: this field with this word, or with any value that is no word, such as a number."""
+    """Return what a difference contributes to the id of its group, and thus what accepting the group accepts.
+
+    A word such as `Pending` is part of it. Other values, such as numbers, are not.
+    """
     name, path, expected, got, original = difference
     name = _without_namespace(name)
     if not path:
@@ -258,7 +281,7 @@ def _signature(difference: Difference) -> str:
 
 
 def _without_namespace(name: str) -> str:
-    """Which of the copies of an object in several namespaces is wrong depends on the fault."""
+    """Drop the namespace from a name. If an object has copies in several, the fault decides which of them is wrong."""
     return re.sub(r" [^ /]+/", " ", name, count=1)
 
 
@@ -269,7 +292,8 @@ def _target(step: Step) -> tuple[object, ...]:
 
 def _some(texts: Sequence[str]) -> str:
     more = f" (and {len(texts) - NAMED} more)" if len(texts) > NAMED else ""
-    return ("; " if any("," in each for each in texts[:NAMED]) else " and ").join(texts[:NAMED]) + more
+    separator = "; " if any("," in text for text in texts[:NAMED]) else " and "
+    return separator.join(texts[:NAMED]) + more
 
 
 def _times(count: int) -> str:

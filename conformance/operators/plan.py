@@ -1,4 +1,11 @@
-"""Reads a plan: the cluster that an operator needs, what a user does, and what must hold. A plan never starts a program."""
+"""Parses and validates a test plan, the YAML file that `kubeproof operator` and `kubeproof conform` run.
+
+A plan has the `setup` that the operator needs (such as CRDs and roles), the `steps` of a user (such as `create: widget.yaml`),
+and optional `invariants` in CEL. Every error names the file, the line and the field.
+
+A plan is only data, and must be safe to take from others. It cannot name a command, nor set environment variables that load
+code or direct the operator to another cluster.
+"""
 
 from __future__ import annotations
 
@@ -84,6 +91,8 @@ def read_hazards(file: str) -> dict[str, Hazard]:
 
 
 class _Reader(NamedTuple):
+    """Reads the parts of one plan. A `field` is the path of a value in the document, for error messages."""
+
     file: str
     origin: Origin
 
@@ -96,13 +105,13 @@ class _Reader(NamedTuple):
             if key not in KEYS:
                 raise self.invalid((key,), unknown_key(key, KEYS))
         setup = tuple(
-            in_order(manifest for field, each in self.items(value, "setup") for manifest in self.manifests(field, each))
+            in_order(manifest for field, item in self.items(value, "setup") for manifest in self.manifests(field, item))
         )
-        steps = tuple(self.step(field, each) for field, each in self.items(value, "steps"))
+        steps = tuple(self.step(field, item) for field, item in self.items(value, "steps"))
         if not steps:
             raise self.invalid(("steps",), "expected at least one step, such as `- create: widget.yaml`")
-        values = [*(each.value for each in setup), *(each.value for each in steps)]
-        kinds = [*KINDS, *(kind for each in values for kind in _defined_by(each))]
+        values = [*(item.value for item in setup), *(item.value for item in steps)]
+        kinds = [*KINDS, *(kind for item in values for kind in _defined_by(item))]
         invariants = read_invariants(
             value.get("invariants"), self.file, lambda *keys: self.origin.line_of("invariants", *keys), taken=PROPERTIES
         )
@@ -114,11 +123,11 @@ class _Reader(NamedTuple):
             setup,
             self.environment(value.get("environment")),
             nodes,
-            tuple(self.rule(field, each) for field, each in self.items(value, "images")),
+            tuple(self.rule(field, item) for field, item in self.items(value, "images")),
             steps,
             tuple(self.origin.line_of("steps", number) for number in range(len(steps))),
-            tuple(each.resolved(kinds) for each in invariants),
-            frozenset(self.group(field, each) for field, each in self.items(value, "accept")),
+            tuple(item.resolved(kinds) for item in invariants),
+            frozenset(self.group(field, item) for field, item in self.items(value, "accept")),
             self.read_replaced(self.items(value, "replaces")),
             self.read_hazards(value.get("hazards")),
         )
@@ -128,7 +137,7 @@ class _Reader(NamedTuple):
         return InvalidInput(self.file, self.origin.line_of(*field), f"{path}: {problem}" if path else problem)
 
     def require_unique_keys(self, field: Field, document: Document) -> None:
-        """Of two equal keys YAML keeps the last, so a step or an invariant would be dropped without a word."""
+        """Reject duplicate keys. YAML keeps only the last, which would silently drop a step or an invariant."""
         keys = set()
         for key, member in document.members():
             if key in keys:
@@ -140,7 +149,7 @@ class _Reader(NamedTuple):
         value = plan.get(key)
         if not isinstance(value, list | None):
             return [((key,), value)]  # A key that takes a list also takes one value.
-        return [((key, number), each) for number, each in enumerate(value or ())]
+        return [((key, number), item) for number, item in enumerate(value or ())]
 
     def text(self, field: Field, value: Any, expected: str) -> str:
         if not (isinstance(value, str) and value and "\0" not in value):
@@ -260,10 +269,12 @@ class _Reader(NamedTuple):
         """Read the pod that is evicted or lost, or the node: by its name, or by a pod on it."""
         is_node = field[-1] == "lose-node"
         keys = ("name", "pod", "selector") if is_node else ("name", "selector")
-        for key in value if isinstance(value, dict) else ():
-            if key not in (*keys, "namespace"):
-                raise self.invalid((*field, key), unknown_key(key, (*keys, "namespace")))
-        given = [key for key in keys if key in value] if isinstance(value, dict) else []
+        given = []
+        if isinstance(value, dict):
+            for key in value:
+                if key not in (*keys, "namespace"):
+                    raise self.invalid((*field, key), unknown_key(key, (*keys, "namespace")))
+            given = [key for key in keys if key in value]
         if len(given) != 1:
             raise self.invalid(field, f"expected exactly one of {', '.join(keys)}, got {_got(value)}")
         [key] = given
@@ -272,7 +283,7 @@ class _Reader(NamedTuple):
         metadata: Object = {"namespace": self.name((*field, "namespace"), value.get("namespace", "default"))}
         if key != "selector":
             metadata["name"] = self.name((*field, key), value[key])
-        elif isinstance(labels := value[key], dict) and labels and all(isinstance(each, str) for each in labels.values()):
+        elif isinstance(labels := value[key], dict) and labels and all(isinstance(label, str) for label in labels.values()):
             metadata["labels"] = labels
         else:
             raise self.invalid((*field, key), f"expected labels with texts as values, got {_got(labels)}")
@@ -280,7 +291,7 @@ class _Reader(NamedTuple):
 
 
 def _defined_by(value: Object) -> Iterator[Kind]:
-    """The kind that a CustomResourceDefinition defines. One that is incomplete is reported when it is applied."""
+    """Yield the kind of a CustomResourceDefinition in each version. An incomplete one is reported later, when it is applied."""
     match value:
         case {"kind": "CustomResourceDefinition", "spec": {"group": str(group), "names": names, "versions": [*versions]}}:
             for version in versions:

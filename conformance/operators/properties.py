@@ -1,4 +1,9 @@
-"""The properties that every operator is checked for, and the ids of the groups of tests that violate one."""
+"""The names of the properties that `kubeproof operator` checks for every operator, and the ids of failure groups.
+
+oracles.py implements the checks. Failed tests with the same effect form a group, whose id is the property plus a hash of the
+affected objects and fields, such as `same_state-1a2b3c`. Users list these ids under `accept` in their plans, so they must stay
+stable.
+"""
 
 from __future__ import annotations
 
@@ -28,6 +33,6 @@ GROUP_ID = re.compile(r"[A-Za-z][\w-]*-[0-9a-f]{6}", re.ASCII)
 
 
 def group_id(property_: str, signature: Iterable[str]) -> str:
-    """The id of an effect. Plans store it, so it depends on nothing that differs between runs, faults or steps."""
+    """Return the id of an effect. Plans store it, so it must not depend on the run, the fault or the step."""
     digest = sha256("\n".join(sorted(set(signature))).encode(errors="replace")).hexdigest()
     return f"{property_}-{digest[:6]}"

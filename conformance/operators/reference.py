@@ -1,4 +1,9 @@
-"""What an operator does without faults, learnt from its runs. Each test is compared with this."""
+"""The baseline for testing an operator: what it does without faults, learnt from several runs of the plan.
+
+It has the expected state after each step (masks.py), the highest number of creations and deletions of each object, and which
+names and values are random. learning.py builds it, and oracles.py compares each test with it. It is unrelated to the reference
+implementation in impl/.
+"""
 
 from __future__ import annotations
 
@@ -36,33 +41,39 @@ class Reference(NamedTuple):
         """Learn from runs in which no fault has happened. The first must be complete; others may have ended early."""
         names = RandomNames.learnt([_names(record, literal) for record in records])
         runs = [Observation.of(record, names, literal) for record in records]
+        # For each step: the states of ordinary runs, and those of runs that have ended in a step with a slow timer.
         states: list[tuple[list[State], list[State]]] = [([], []) for _ in records[0].states]
         authored = frozenset(name for run in runs for name in run.authored)
         counts: Counter[tuple[str, str]] = Counter()
-        cut_short = [each for each in records if each.ending.reason != "completed"]
-        timed = frozenset(each.ending.step for each in cut_short if each.longest_silence_s > patience_s)
+        cut_short = [sample for sample in records if sample.ending.reason != "completed"]
+        timed = frozenset(sample.ending.step for sample in cut_short if sample.longest_silence_s > patience_s)
         for record, run in zip(records, runs, strict=True):
             counts |= run.counted(authored)
             is_timed = record.ending.reason != "completed" and record.ending.step in timed
             for step, state in enumerate(run.states):
                 if state is not None:
-                    states[step][is_timed].append(state)
-        found = cls(
+                    ordinary_states, timed_states = states[step]
+                    if is_timed:
+                        timed_states.append(state)
+                    else:
+                        ordinary_states.append(state)
+        reference = cls(
             literal,
             names,
-            [Expected.learnt(*each) for each in states],
+            [Expected.learnt(*samples) for samples in states],
             authored,
             counts,
             frozenset(name for run in runs for name in run.newer),
-            denied=frozenset(each for record in records for each in record.denied),
+            denied=frozenset(request for record in records for request in record.denied),
             timed=timed,
         )
-        return found._replace(
-            regenerated=frozenset(place for run in runs for place in found.regenerated_in(run)),
-            renewed={step: [*found._find_renewed(step, runs)] for step in range(1, len(states))},
+        return reference._replace(
+            regenerated=frozenset(place for run in runs for place in reference.regenerated_in(run)),
+            renewed={step: [*reference._find_renewed(step, runs)] for step in range(1, len(states))},
         )
 
     def _find_renewed(self, step: int, runs: Sequence[Observation]) -> Iterator[Place]:
+        """Yield the random fields whose value changes in this step in every run."""
         pairs = [run.states[step - 1 : step + 1] for run in runs if len(run.states) > step]
         for place, mask in self.expected[step].masks():
             name, path = place
@@ -75,10 +86,10 @@ class Reference(NamedTuple):
     def is_outdated(self, step: int, difference: Difference) -> bool:
         """Whether a field still has the value that is expected before the step."""
         before = self.expected[step - 1].shapes.get(difference.object) if step and difference.path else None
-        return before is not None and any(each.get(difference.path) == difference.got for each in before.objects)
+        return before is not None and any(fields.get(difference.path) == difference.got for fields in before.objects)
 
     def written_last(self, record: Record) -> set[str]:
-        """The names of the objects that were written in the last step of a run."""
+        """Return the names of the objects that were written in the last step of a run."""
         observer = Observer(self.random_names, self.literal)
         found = set()
         for write in record.writes:
@@ -89,17 +100,17 @@ class Reference(NamedTuple):
         return found
 
     def regenerated_in(self, run: Observation) -> Iterator[Place]:
-        """The fields in which the operator has replaced a random value, such as a password, by another. Masks hide that."""
+        """Yield the fields in which the operator has replaced a random value, such as a password. Masks would hide that."""
         for (name, path), old, new in run.rewrites:
-            masks = [each.shapes[name].masks.get(path) for each in self.expected if name in each.shapes]
+            masks = [state.shapes[name].masks.get(path) for state in self.expected if name in state.shapes]
             parts = [part for mask in masks if mask for part in mask.random_parts(old)]
             if any(len(part) >= RANDOM_MIN and part not in new for part in parts):
                 yield name, path
 
     def masks(self) -> list[str]:
-        """Everything that is masked, in words."""
+        """Return a line of text for everything that is masked."""
         names = [f"names of the kind {kind} that match {pattern}" for kind, pattern in self.random_names.patterns]
-        return [*names, *sorted({text for each in self.expected for text in each.described()})]
+        return [*names, *sorted({text for state in self.expected for text in state.described()})]
 
 
 def _names(record: Record, literal: str) -> set[tuple[str, str]]:

@@ -1,4 +1,10 @@
-"""Writes a first plan for a repository with kubebuilder's layout: its samples are created, changed, deleted and recreated."""
+"""Generates a starter test plan for an operator in a kubebuilder repository, for `kubeproof init`.
+
+The plan creates the resources in config/samples, changes a field of each (changes.py), deletes them, and creates them again.
+Its setup is what `make deploy` would apply, or the plain files in config/ if the kustomization cannot be rendered. The
+manager's Deployment is omitted, because the tests run the operator as a local process. That Deployment supplies the arguments,
+the environment and the service account.
+"""
 
 from __future__ import annotations
 
@@ -60,36 +66,37 @@ class FirstPlan(NamedTuple):
 
 
 def first_plan(folder: Path) -> FirstPlan | None:
-    """A plan that belongs into this folder; None unless config/samples has a sample of a kind that the repository defines."""
+    """Return a plan for this repository, or None unless config/samples has a sample of a kind that it defines."""
     if not (folder / "config/samples").is_dir():
         return None
     notes: list[str] = []
     objects = _render(folder, notes) or _gather(folder)
-    definitions = {kind: each for each in objects if (kind := _find_defined(each))}
+    definitions = {kind: value for value in objects if (kind := _find_defined(value))}
     samples: dict[tuple[str, ...], tuple[object, Object]] = {}
-    for name, values in _files(folder, "config/samples", lambda each: _name_kind(each) in definitions):
-        for each in values:  # samples of several versions are often the same object
-            source = each if values[1:] else name
-            if (postponed := postpone_schedules(each)) != each:
+    for name, values in _files(folder, "config/samples", lambda value: _name_kind(value) in definitions):
+        for value in values:  # samples of several versions are often the same object
+            # A step can refer to a file only if that has a single object. Otherwise the object is inlined.
+            source = value if values[1:] else name
+            if (postponed := postpone_schedules(value)) != value:
                 notes.append(f"the schedule in {name} is postponed, so what it starts is not tested: the clock would decide")
                 source = postponed
-            samples.setdefault((each["kind"], _namespace(each), each["metadata"]["name"]), (source, each))
+            samples.setdefault((value["kind"], _namespace(value), value["metadata"]["name"]), (source, value))
     if not samples:
         return None
     sources = [source for source, _ in samples.values()]
-    patches = [patch for _, each in samples.values() if (patch := _change(each, definitions[_name_kind(each)]))]
+    patches = [patch for _, value in samples.values() if (patch := _change(value, definitions[_name_kind(value)]))]
     if not patches:
         notes.append("no field of a sample is known to allow a change: add a `patch` step")
     phases = (("create", sources), ("patch", patches), ("delete", sources[::-1]), ("create", sources))
     deployment, container = _find_manager(objects)
-    setup = [each for each in objects if each is not deployment]
-    setup = [*_define_missing(setup, [each for _, each in samples.values()]), *setup]
+    setup = [value for value in objects if value is not deployment]
+    setup = [*_define_missing(setup, [value for _, value in samples.values()]), *setup]
     lines = [
         *(f"# Note: {note}" for note in notes),
         f"setup: [{SETUP}]",
         f"environment: {json.dumps(_read_environment(container, deployment))}",
         "steps:",
-        *(f"- {verb}: {json.dumps(each)}" for verb, some in phases for each in some),
+        *(f"- {verb}: {json.dumps(value)}" for verb, targets in phases for value in targets),
     ]
     head = "# Written by `kubeproof init` from config/. Keep it current when definitions, roles or webhooks change.\n"
     text = head + yaml.safe_dump_all(setup, sort_keys=False)
@@ -101,7 +108,9 @@ def _render(folder: Path, notes: list[str]) -> list[Object]:
     if not find_kustomization(folder / DEFAULT):
         return []
     try:
-        return [each.value for each in files.read_manifests([render_kustomization(str(folder / DEFAULT), Limits())], Limits())]
+        return [
+            manifest.value for manifest in files.read_manifests([render_kustomization(str(folder / DEFAULT), Limits())], Limits())
+        ]
     except InvalidInput as error:
         reason = re.split("; |, or ", error.args[2])[0]
         notes.append(f"the setup lacks the patches of {DEFAULT} ({reason})")
@@ -111,24 +120,26 @@ def _render(folder: Path, notes: list[str]) -> list[Object]:
 def _gather(folder: Path) -> list[Object]:
     """Return the objects of the plain files, with the namespace that the kustomization would give to roles."""
     wanted: dict[str, Callable[[Object], bool]] = {
-        "config/crd": lambda each: bool(_find_defined(each)),
-        "config/rbac": lambda each: each["kind"] in RBAC,
-        "config/webhook": lambda each: each["kind"] in WEBHOOKS,
-        "config/manager": lambda each: each["kind"] in ("Namespace", "Deployment"),
+        "config/crd": lambda value: bool(_find_defined(value)),
+        "config/rbac": lambda value: value["kind"] in RBAC,
+        "config/webhook": lambda value: value["kind"] in WEBHOOKS,
+        "config/manager": lambda value: value["kind"] in ("Namespace", "Deployment"),
     }
-    objects = [each for below, test in wanted.items() for _, values in _files(folder, below, test) for each in values]
-    namespace = next((_namespace(each) for each in objects if each["kind"] == "ServiceAccount"), "default")
-    for each in objects:
-        if each["kind"] in ("Role", "RoleBinding"):
-            each["metadata"].setdefault("namespace", namespace)
+    objects = [
+        value for subfolder, is_wanted in wanted.items() for _, values in _files(folder, subfolder, is_wanted) for value in values
+    ]
+    namespace = next((_namespace(value) for value in objects if value["kind"] == "ServiceAccount"), "default")
+    for value in objects:
+        if value["kind"] in ("Role", "RoleBinding"):
+            value["metadata"].setdefault("namespace", namespace)
     return objects
 
 
-def _files(folder: Path, below: str, is_wanted: Callable[[Object], bool]) -> Iterator[tuple[str, list[Object]]]:
-    """The files that have only wanted objects. Kustomizations and their patches are in the same folders."""
-    for path in sorted(path for path in (folder / below).rglob("*") if path.suffix in (".yaml", ".yml") and path.is_file()):
+def _files(folder: Path, subfolder: str, is_wanted: Callable[[Object], bool]) -> Iterator[tuple[str, list[Object]]]:
+    """Yield the files that contain only wanted objects. This skips the kustomizations and patches in the same folders."""
+    for path in sorted(path for path in (folder / subfolder).rglob("*") if path.suffix in (".yaml", ".yml") and path.is_file()):
         try:
-            values = [each.value for each in read_manifests([str(path)])]
+            values = [manifest.value for manifest in read_manifests([str(path)])]
         except InvalidInput:
             continue
         if values and all(map(is_wanted, values)):
@@ -148,13 +159,14 @@ def _change(sample: Object, definition: Object) -> Object | None:
 
 def _define_missing(setup: Sequence[Object], samples: Sequence[Object]) -> Iterator[Object]:
     """Yield the namespaces that objects need, and definitions for kinds of other projects, such as cert-manager."""
-    present = {each["metadata"]["name"] for each in setup if each["kind"] == "Namespace"}
+    present = {item["metadata"]["name"] for item in setup if item["kind"] == "Namespace"}
     for name in sorted({*map(_namespace, [*setup, *samples])} - EXISTING_NAMESPACES - present):
         yield {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
     known = {(kind.group, kind.name) for kind in KINDS} | {*map(_find_defined, setup)}
-    for (group, kind), value in {_name_kind(each): each for each in setup}.items():
+    for (group, kind), value in {_name_kind(item): item for item in setup}.items():
         if (group, kind) in known or "." not in group:
             continue
+        # Guess the English plural: class becomes classes, and policy becomes policies.
         plural = re.sub(r"(?<=s)$", "e", re.sub(r"(?<![aeiou])y$", "ie", kind.lower())) + "s"
         schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
         yield {
@@ -171,9 +183,13 @@ def _define_missing(setup: Sequence[Object], samples: Sequence[Object]) -> Itera
 
 
 def _find_manager(objects: Sequence[Object]) -> tuple[Object, Object]:
-    """Return the Deployment whose place the command takes, and its container. Both are empty if there is none."""
-    deployments = [each for each in objects if each["kind"] == "Deployment"]
-    pairs = [(each, container) for each in deployments for container in items(each, "spec", "template", "spec", "containers")]
+    """Return the operator's own Deployment and container, which the command replaces. Both are empty if there is none."""
+    deployments = [value for value in objects if value["kind"] == "Deployment"]
+    pairs = [
+        (deployment, container)
+        for deployment in deployments
+        for container in items(deployment, "spec", "template", "spec", "containers")
+    ]
     return min(pairs, key=lambda pair: at(pair[1], "name") != "manager", default=({}, {}))
 
 
@@ -202,9 +218,9 @@ def _read_environment(container: Object, deployment: Object) -> dict[str, str]:
 
 
 def _find_account(objects: Sequence[Object], deployment: Object) -> str | None:
-    accounts = [each for each in objects if each["kind"] == "ServiceAccount"]
+    accounts = [value for value in objects if value["kind"] == "ServiceAccount"]
     if name := at(deployment, "spec", "template", "spec", "serviceAccountName"):
-        accounts = [each for each in accounts if each["metadata"]["name"] == name]
+        accounts = [account for account in accounts if account["metadata"]["name"] == name]
     return f"{_namespace(accounts[0])}/{accounts[0]['metadata']['name']}" if len(accounts) == 1 else None
 
 

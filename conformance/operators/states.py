@@ -1,7 +1,11 @@
-"""States in a form that can be compared between runs: without the uids, times, addresses and names that each run makes up.
+"""Normalises cluster states, so that `kubeproof operator` can compare them between runs.
 
-Such a value is replaced by what it refers to, not dropped. So a reference to a deleted object still differs from one to its
-successor.
+Every run has its own UIDs, timestamps, IP addresses and generated names. `Normaliser` flattens each object into a map from
+field paths to values, and replaces these: a pod's name becomes `web-*`, a timestamp `<time>`, and a UID `<uid of pod web-*>`.
+An identifier is replaced by what it refers to, and not dropped, so a dangling reference still differs from one to a live
+object. The bookkeeping of built-in controllers is omitted, and so is the order of most lists.
+
+This handles the variation that is known in advance. masks.py learns the rest from the operator's runs.
 """
 
 from __future__ import annotations
@@ -47,6 +51,7 @@ ORDERED = frozenset(
 ADDITIVE = frozenset({"Role", "ClusterRole"})
 """The kinds whose rules only add up."""
 IDENTIFYING = ("name", "type", "key", "mountPath", "containerPort", "port")
+"""The fields that can serve as the key of a list's items, in order of preference."""
 ASSIGNED = re.compile(r"nodeName|hostIPs?|(healthCheckN|n)odePort|containerID|.*/selected-node|resourceVersion", re.IGNORECASE)
 """Keys of what the cluster assigns in the order of requests."""
 PLACEMENT = frozenset(("metadata", "labels", f"topology.kubernetes.io/{name}") for name in ("zone", "region"))
@@ -95,16 +100,17 @@ class RandomNames(NamedTuple):
         words = Counter(word for run in runs for word in {word for _, name in run for word in _WORD.findall(name)})
         found: Counter[tuple[str, str]] = Counter()
         for run in runs:
-            found.update(
-                {(kind, _WORD.sub(lambda word: word[0] if words[word[0]] > 1 else "*", name)) for kind, name in run} - run
-            )
-        fixed = frozenset(each for each, count in Counter(each for run in runs for each in run).items() if count > 1)
-        patterns = [each for each, count in found.items() if count > 1]
-        return cls(tuple(sorted(patterns, key=lambda each: (each[1].count("*"), each))), fixed)
+            starred = {(kind, _WORD.sub(lambda word: word[0] if words[word[0]] > 1 else "*", name)) for kind, name in run}
+            found.update(starred - run)
+        fixed = frozenset(pair for pair, count in Counter(pair for run in runs for pair in run).items() if count > 1)
+        patterns = [pair for pair, count in found.items() if count > 1]
+        return cls(tuple(sorted(patterns, key=lambda pair: (pair[1].count("*"), pair))), fixed)
 
     def pattern_of(self, kind: str, name: str) -> str:
-        """The most specific pattern that a name matches, or else the name."""
-        for its_kind, pattern in self.patterns if (kind, name) not in self.fixed else ():
+        """Return the most specific pattern that a name matches, or else the name."""
+        if (kind, name) in self.fixed:
+            return name
+        for its_kind, pattern in self.patterns:
             if its_kind == kind and re.fullmatch(re.escape(pattern).replace(r"\*", "[a-z0-9*]+"), name):
                 return pattern
         return name
@@ -149,7 +155,7 @@ class Normaliser:
                 self._alias(text, f"<{what} of {name}>")
 
     def short_name(self, value: Object) -> str:
-        """The name in the metadata, with `*` for its random part."""
+        """Return the name in the metadata, with `*` for its random part."""
         kind = value["kind"]
         metadata = value["metadata"]
         name = metadata.get("name") or ""
@@ -164,15 +170,16 @@ class Normaliser:
         return self._names[kind, name]
 
     def name(self, value: Object) -> str:
-        """The kind, the namespace and the name."""
+        """Return the normalised name of an object, with its kind and namespace."""
         return named(value["kind"], self.short_name(value), self._text(value["metadata"].get("namespace") or ""))
 
     def state(self, objects: Iterable[tuple[Object | None, Object | None]]) -> State:
-        """The state that objects make up. Each is given as it was after the setup and as it is now; None stands for absent."""
+        """Return the normalised state. Each object is given as it was after the setup and as it is now, with None for absent."""
         pairs = [*objects]
         alive = {text for _, now in pairs if now for text in (now["metadata"]["name"], *dict(_identifiers(now)))}
         revisions = sorted(filter(None, (_revision(now) for _, now in pairs if now)))
-        alive |= {*{each.owner: each.hash for each in revisions}.values()}
+        # The revisions are sorted, so this keeps the hash of each workload's current template.
+        alive |= {*{revision.owner: revision.hash for revision in revisions}.values()}
         if alive != self._alive:
             self._alive = alive
             self._fields = {}
@@ -191,7 +198,7 @@ class Normaliser:
         return found
 
     def fields(self, value: Object, alive: set[str] | None = None) -> Fields:
-        """The values of an object by their paths. With `alive`, other identifiers are marked as deleted or outdated."""
+        """Return an object's normalised values by path. Identifiers that are not in `alive` are marked deleted or outdated."""
         if value["kind"] == "Secret":
             decoded = {key: base64.b64decode(text or "").decode("latin-1") for key, text in (value.get("data") or {}).items()}
             value = {**value, "data": decoded}
@@ -207,13 +214,14 @@ class Normaliser:
             if isinstance(part, str):
                 return self._text(part, alive)
             if isinstance(part, dict):
-                kept = {name: each for name, each in part.items() if len(path) > 1 or ".".join((*path, name)) not in OMITTED}
-                return {self._text(name): normalised(each, (*path, name)) for name, each in kept.items()}
+                kept = {name: child for name, child in part.items() if len(path) > 1 or ".".join((*path, name)) not in OMITTED}
+                return {self._text(name): normalised(child, (*path, name)) for name, child in kept.items()}
             if isinstance(part, list):
-                return [normalised(each, path) for each in part]
+                return [normalised(child, path) for child in part]
             if type(part) is int and path[0] == "status" and key.lower().endswith("generation"):
                 return CURRENT if part == generation else EARLIER
             if type(part) in (int, float):
+                # A large number may be a Unix timestamp.
                 return TIME if part > 1e9 and self._text(str(part)) == TIME else part
             return part
 
@@ -235,8 +243,9 @@ class Normaliser:
         return fields if step is None else fields | {ROLLOUT: step}
 
     def _alias(self, text: str, alias: str) -> None:
+        """Register the replacement for an identifier, and invalidate the cached results that it affects."""
         if text not in self._aliases:
-            self._texts = {each: pieces for each, pieces in self._texts.items() if text not in each}
+            self._texts = {cached: pieces for cached, pieces in self._texts.items() if text not in cached}
         if self._aliases.get(text) != alias:
             self._aliases[text] = alias
             self._fields = {}
@@ -245,16 +254,19 @@ class Normaliser:
         if len(text) < 5:
             return text
         if (pieces := self._texts.get(text)) is None:
-            pieces = self._texts[text] = _cut(text, [each for each in self._aliases if each in text])
+            pieces = self._texts[text] = _cut(text, [identifier for identifier in self._aliases if identifier in text])
         if len(pieces) > 1:
-            text = "".join(self._reference(each, alive) if number % 2 else each for number, each in enumerate(pieces))
+            text = "".join(self._reference(piece, alive) if number % 2 else piece for number, piece in enumerate(pieces))
         return _TIMES.sub(self._time, _TOKEN_VOLUME.sub("kube-api-access-*", text)) if _may_be_made_up(text) else text
 
     def _reference(self, identifier: str, alive: set[str] | None) -> str:
         alias = self._aliases[identifier]
-        return alias if alive is None or identifier in alive else f"{alias} ({'outdated' if alias == HASH else 'deleted'})"
+        if alive is None or identifier in alive:
+            return alias
+        return f"{alias} ({'outdated' if alias == HASH else 'deleted'})"
 
     def _time(self, found: re.Match[str]) -> str:
+        """Replace a timestamp by TIME. Bare digits count as one only if they are within a day of the present."""
         now = time.time()
         if found["day"]:
             is_number = all(found["day"] != time.strftime("%Y%m%d", time.gmtime(now + days * DAY_S)) for days in (-1, 0, 1))
@@ -267,7 +279,7 @@ def is_derived(value: Object) -> bool:
     """Whether a built-in controller keeps this object as a history, a copy or an index of others."""
     metadata = value["metadata"]
     labels = metadata.get("labels") or {}
-    owners = {each["kind"] for each in metadata.get("ownerReferences") or ()}
+    owners = {owner["kind"] for owner in metadata.get("ownerReferences") or ()}
     match value["kind"]:
         case "ControllerRevision":
             return bool(owners & TEMPLATE_OWNERS["ControllerRevision"])
@@ -288,12 +300,12 @@ def has_timed_template(fields: Fields) -> bool:
 
 
 def shown(path: Path) -> str:
-    """A path as people write it: spec.containers[main].image."""
+    """Format a path in the usual way, as in spec.containers[main].image."""
     return "".join(key if key.startswith("[") else f".{key}" for key in path).removeprefix(".")
 
 
 def _cut(text: str, identifiers: Sequence[str]) -> tuple[str, ...]:
-    """The pieces of a text, of which every second is an identifier."""
+    """Split a text into pieces, of which every second one is an identifier."""
     if not identifiers:
         return (text,)
     if text in identifiers:
@@ -318,16 +330,16 @@ def _identifiers(value: Object) -> Iterator[tuple[str, str]]:
     if value["apiVersion"] == "v1":
         spec = value.get("spec") or {}
         status = value.get("status") or {}
-        addresses = [*(spec.get("clusterIPs") or ()), *(each["ip"] for each in status.get("podIPs") or ())]
-        yield from ((each, "address") for each in addresses if each != "None")
+        addresses = [*(spec.get("clusterIPs") or ()), *(entry["ip"] for entry in status.get("podIPs") or ())]
+        yield from ((address, "address") for address in addresses if address != "None")
 
 
 def _revision(value: Object) -> Revision | None:
-    """The template for which a built-in controller has created a ReplicaSet or a ControllerRevision."""
+    """Return the pod template for which a built-in controller has created this ReplicaSet or ControllerRevision, if any."""
     if (workloads := TEMPLATE_OWNERS.get(value["kind"])) is None:
         return None
     metadata = value["metadata"]
-    owners = [each["uid"] for each in metadata.get("ownerReferences") or () if each["kind"] in workloads]
+    owners = [owner["uid"] for owner in metadata.get("ownerReferences") or () if owner["kind"] in workloads]
     number = str(value.get("revision") or (metadata.get("annotations") or {}).get("deployment.kubernetes.io/revision"))
     suffix = metadata["name"].rpartition("-")[2]
     is_hashed = owners and number.isdecimal() and suffix in (metadata.get("labels") or {}).values()
@@ -336,8 +348,8 @@ def _revision(value: Object) -> Revision | None:
 
 def _leaves(value: Any, path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
     if isinstance(value, dict):
-        for key, each in value.items():
-            yield from _leaves(each, (*path, key), ordered)
+        for key, child in value.items():
+            yield from _leaves(child, (*path, key), ordered)
         if not value and path and path[-1] not in MAPS:
             yield path, "{}"
     elif isinstance(value, list):
@@ -348,22 +360,22 @@ def _leaves(value: Any, path: Path, ordered: Container[str]) -> Iterator[tuple[P
 
 def _leaves_of_list(value: list[Any], path: Path, ordered: Container[str]) -> Iterator[tuple[Path, Value]]:
     is_set = path[-1] not in WORDS and len(value) > 1
-    items = sorted(value, key=lambda each: json.dumps(each, sort_keys=True)) if is_set else value
+    items = sorted(value, key=lambda item: json.dumps(item, sort_keys=True)) if is_set else value
     keys: Sequence[object] = items
-    if all(isinstance(each, dict) for each in items):
+    if all(isinstance(item, dict) for item in items):
         keys = _keys(items)
-        for key, each in zip(keys, items, strict=True):
-            yield from _leaves(each, (*path, f"[{key}]"), ordered)
+        for key, item in zip(keys, items, strict=True):
+            yield from _leaves(item, (*path, f"[{key}]"), ordered)
     else:
         yield path, json.dumps(items, sort_keys=True, ensure_ascii=False)
     if is_set and path[-1] in ordered and path[0] != "status":
-        yield (*path, ORDER), ", ".join(str(keys[items.index(each)]) for each in value)
+        yield (*path, ORDER), ", ".join(str(keys[items.index(item)]) for item in value)
 
 
 def _keys(items: Sequence[dict[str, Any]]) -> Sequence[object]:
-    """What identifies the items of a list: a field that all have and in which all differ, or else their positions."""
+    """Return keys for a list's items: the values of a field that is present and unique in all, or else their positions."""
     for field in IDENTIFYING:
-        keys = [each.get(field) for each in items]
+        keys = [item.get(field) for item in items]
         if all(isinstance(key, str | int) for key in keys) and len(set(keys)) == len(keys):
             return keys
     return range(len(items))
