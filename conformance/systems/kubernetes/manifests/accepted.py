@@ -1,4 +1,12 @@
-"""Violations that a user knows and accepts, by an annotation or in the configuration. Each needs a reason."""
+"""Suppressions for `kubeproof manifests`: violations that a user knows about and accepts, each with a reason.
+
+They come from the configuration's `accept` list, or from an annotation on the object, with a line for each violation:
+
+    kubeproof.io/accept: "PROPERTY on EVENT: REASON"
+
+This module parses both into an `Acceptance`, which can tell whether it covers a violation. Near misses of the annotation's name
+or of a kind are errors, so that a typo does not go unnoticed.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +26,7 @@ from kubeproof.impl.apiserver.registry.kinds import KINDS
 
 ANNOTATION = "kubeproof.io/accept"
 LEFT_OUT = "left_out"
-"""Stands in the place of a property, to accept that an owner of pods is not explored."""
+"""The pseudo property with which a user accepts that an owner of pods is not explored."""
 LINE = re.compile(r"([\w-]+)(?: +on +([^\s:]+))? *: *(\S.*)")
 
 
@@ -46,30 +54,30 @@ class Acceptance(NamedTuple):
         return is_of_kind and self.namespace in (None, ref.namespace) and self.name in (None, ref.name)
 
     def invalid(self, problem: str) -> InvalidInput:
-        """An error that names its place."""
+        """Return an error that points to where the acceptance is written."""
         return InvalidInput(self.file, self.line, f"{self.field}: {problem}")
 
 
 def configured(accept: Accept, file: str, line: int | None) -> Acceptance:
-    """What an entry of the configuration accepts. Raises InvalidInput."""
-    found = Acceptance(accept.property, accept.reason, accept.event, None, accept.namespace, None, file, line, "accept")
+    """Parse an entry of the configuration's `accept` list. Raises InvalidInput."""
+    acceptance = Acceptance(accept.property, accept.reason, accept.event, None, accept.namespace, None, file, line, "accept")
     if accept.object is None:
-        return found
+        return acceptance
     given, name = re.split("[/ ]", accept.object)
     kinds = {
-        each: kind.name for kind in KINDS if kind.plural in DECISIVE for each in (kind.singular, kind.plural, *kind.short_names)
+        alias: kind.name for kind in KINDS if kind.plural in DECISIVE for alias in (kind.singular, kind.plural, *kind.short_names)
     }
     kind = given.lower().partition(".")[0]
     # Any other kind is a custom one. With its group, it may be as similar to a built-in one as it likes.
     if kind not in kinds and accept.property != LEFT_OUT and "." not in given and get_close_matches(kind, kinds, cutoff=0.8):
-        raise found.invalid(f"object: {unknown_value(given, kinds)}")
-    return found._replace(kind=kinds.get(kind, kind), name=None if name == "*" else name)
+        raise acceptance.invalid(f"object: {unknown_value(given, kinds)}")
+    return acceptance._replace(kind=kinds.get(kind, kind), name=None if name == "*" else name)
 
 
 def annotated(found: Found) -> Iterator[Acceptance]:
-    """What the annotation of an object accepts, a line for each violation. Raises InvalidInput.
+    """Yield the acceptances in an object's annotation. Raises InvalidInput.
 
-    Many charts only let their users annotate the pods, so the annotation may also be in the template.
+    Many charts only let their users annotate the pods, so the annotation may also be in the pod template.
     """
     # Controllers copy annotations to what they create.
     if found.origin is None or found.value["metadata"].get("ownerReferences"):
@@ -79,18 +87,20 @@ def annotated(found: Found) -> Iterator[Acceptance]:
 
 
 def read_annotations(ref: Ref, origin: Origin, annotations: Any, keys: Sequence[str] = ()) -> Iterator[Acceptance]:
-    """What the annotations under some keys of an object of any kind accept. Raises InvalidInput."""
-    for name, text in annotations.items() if isinstance(annotations, dict) else ():
+    """Yield the acceptances in a map of annotations. `keys` is the path to their `metadata`. Raises InvalidInput."""
+    if not isinstance(annotations, dict):
+        return
+    for name, text in annotations.items():
         if not get_close_matches(name, [ANNOTATION], cutoff=0.87):
             continue
         line = origin.line_of(*keys, "metadata", "annotations", name)
-        place = Acceptance("", "", None, *ref, origin.file, line, f"{ref}: {name}")
+        location = Acceptance("", "", None, *ref, origin.file, line, f"{ref}: {name}")
         if name != ANNOTATION:
-            raise place.invalid(f"unknown annotation, did you mean {ANNOTATION}?")
-        yield from (_acceptance(place, each.strip()) for each in re.split(r"\n\s*", str(text).strip()))
+            raise location.invalid(f"unknown annotation, did you mean {ANNOTATION}?")
+        yield from (_acceptance(location, entry.strip()) for entry in re.split(r"\n\s*", str(text).strip()))
 
 
-def _acceptance(place: Acceptance, text: str) -> Acceptance:
-    if not (found := LINE.fullmatch(text)):
-        raise place.invalid(f"expected PROPERTY: REASON, or PROPERTY on EVENT: REASON, got {shown(text)}")
-    return place._replace(property=found[1], event=found[2], reason=found[3])
+def _acceptance(location: Acceptance, text: str) -> Acceptance:
+    if not (parts := LINE.fullmatch(text)):
+        raise location.invalid(f"expected PROPERTY: REASON, or PROPERTY on EVENT: REASON, got {shown(text)}")
+    return location._replace(property=parts[1], event=parts[2], reason=parts[3])

@@ -1,4 +1,11 @@
-"""What an exploration assumes, what it leaves out, and which events cannot happen."""
+"""The fine print of a `kubeproof manifests` report, which keeps `holds` from claiming more than was checked.
+
+- `why_impossible` explains why an event cannot happen, such as a zone loss in a cluster with one zone.
+- `assumptions` lists what the verdicts rest on, such as that new pods eventually become ready.
+- `not_modelled` lists the objects and fields that the search ignores.
+
+Only the statements that apply to the given input are returned.
+"""
 
 from __future__ import annotations
 
@@ -35,48 +42,48 @@ UNCOUNTED = ("count/replicasets.apps", "count/controllerrevisions.apps")
 
 
 def why_impossible(inventory: Inventory, stages: Sequence[Stage]) -> str:
-    """Why an event cannot happen, or ""."""
-    events = {each for stage in stages for each in stage.events}
-    workloads = [each for each in inventory.workloads if not each.is_load]
+    """Return why an event cannot happen with this input, or "" if it can."""
+    events = {event for stage in stages for event in stage.events}
+    workloads = [workload for workload in inventory.workloads if not workload.is_load]
     if not workloads:
         return "the input has no workload"
-    if "zone_loss" in events and len({each["metadata"]["labels"].get(ZONE) for each in inventory.nodes} - {None, ""}) < 2:
+    if "zone_loss" in events and len({node["metadata"]["labels"].get(ZONE) for node in inventory.nodes} - {None, ""}) < 2:
         return "the nodes are in fewer than two zones"
-    if "scale" in events and not any(each.limits for each in workloads):
+    if "scale" in events and not any(workload.limits for workload in workloads):
         return "no workload has a HorizontalPodAutoscaler"
-    if any(stage.versions for stage in stages) and not any(each.ref.kind in ROLLING for each in workloads):
+    if any(stage.versions for stage in stages) and not any(workload.ref.kind in ROLLING for workload in workloads):
         return "the input has no Deployment, StatefulSet or DaemonSet"
     return ""
 
 
 def assumptions(cluster: Cluster, events: Sequence[Sequence[Stage]]) -> tuple[str, ...]:
-    """What the verdicts rest on."""
+    """Return the assumptions on which the verdicts rest."""
     inventory = cluster.inventory
     problem = cluster.inventory.problem
-    stages = [stage for each in events for stage in each]
-    names = {each for stage in stages for each in stage.events}
-    kinds = {each.ref.kind for each in inventory.workloads}
+    stages = [stage for event in events for stage in event]
+    names = {name for stage in stages for name in stage.events}
+    kinds = {workload.ref.kind for workload in inventory.workloads}
+    uses_scores = problem.scores == "even"
+    has_recurring_pods = any(workload.is_recurring for workload in inventory.workloads)
+    has_drain = bool(names & {"drain", "upgrade"})
+    has_node_failure = bool(names & {"node_loss", "zone_loss"})
+    has_plain_failover = any({*stage.events} == {"failover"} for stage in stages)
     candidates = {
-        "The scheduler's scores count, as if all nodes were equally loaded; of the best nodes it may take any.": problem.scores
-        == "even",
+        "The scheduler's scores count, as if all nodes were equally loaded; of the best nodes it may take any.": uses_scores,
         "A pod may go to any node that fits, whatever its scores.": problem.scores == "any",
-        "The scheduler scores all nodes, not only a part of them.": len(inventory.nodes) > NODES_MIN and problem.scores == "even",
+        "The scheduler scores all nodes, not only a part of them.": len(inventory.nodes) > NODES_MIN and uses_scores,
         "New pods become ready, and deleted ones terminate, after any time. Nothing else fails.": True,
         "Controllers observe current statuses, and finish each reconcile, except in a failover.": True,
         "A pod of the dump that is not ready stays so; its replacement becomes ready.": inventory.is_dump,
         "Pods of Jobs complete before an event starts.": "Job" in kinds,
-        "A CronJob or hook that a budget selects has run before, and starts one more pod during a drain.": any(
-            each.is_recurring for each in inventory.workloads
-        ),
-        "A drain evicts all pods but those of DaemonSets, as with --force and --delete-emptydir-data.": names
-        & {"drain", "upgrade"},
-        "A failed node never returns, and no administrator force-deletes its Node or its pods.": names
-        & {"node_loss", "zone_loss"},
-        "The event failover alone means a failover during a rollout.": any({*each.events} == {"failover"} for each in stages),
+        "A CronJob or hook that a budget selects has run before, and starts one more pod during a drain.": has_recurring_pods,
+        "A drain evicts all pods but those of DaemonSets, as with --force and --delete-emptydir-data.": has_drain,
+        "A failed node never returns, and no administrator force-deletes its Node or its pods.": has_node_failure,
+        "The event failover alone means a failover during a rollout.": has_plain_failover,
         "Services, budgets, quotas and classes are those of the new version throughout.": problem.old is not None,
     }
-    said = [text for text, applies in candidates.items() if applies]
-    return *said, *inventory.storage.assumptions, *dict.fromkeys(_of_dependencies(cluster))
+    applicable = [text for text, applies in candidates.items() if applies]
+    return *applicable, *inventory.storage.assumptions, *dict.fromkeys(_of_dependencies(cluster))
 
 
 def _of_dependencies(cluster: Cluster) -> Iterator[str]:
@@ -88,50 +95,42 @@ def _of_dependencies(cluster: Cluster) -> Iterator[str]:
     for webhook, definition in inventory.webhooks.definitions.items():
         if webhook.service not in dependencies.backends:
             yield f"The webhooks of {webhook.configuration} that no explored pod serves always respond."
-        for each in definition.get("matchConditions") or ():
-            if webhook in intercepting and UNKNOWABLE.search(each["expression"]):
-                yield f"The match condition {each['name']} of the webhook {webhook.name} is true."
-    needed = {service for each in dependencies.needs_of(inventory.workloads) for service in each.services}
+        for condition in definition.get("matchConditions") or ():
+            if webhook in intercepting and UNKNOWABLE.search(condition["expression"]):
+                yield f"The match condition {condition['name']} of the webhook {webhook.name} is true."
+    needed = {service for need in dependencies.needs_of(inventory.workloads) for service in need.services}
     for service in sorted(needed - dependencies.backends.keys()):
         yield f"{service} selects no explored pod, and is always available."
 
 
 def not_modelled(inventory: Inventory) -> tuple[Note, ...]:
-    """What the input has and the search leaves out."""
+    """Return notes on the parts of the input that the search ignores."""
     problem = inventory.problem
     notes = []
-    foreign = Counter([each["kind"] for each in problem.objects if not is_built_in(each)])
-    notes += [
-        Note(None, f"{counted(count, 'object')} of the kind {kind}: their controller is not run")
-        for kind, count in foreign.items()
-    ]
-    explored = {each.ref for each in inventory.workloads}
+    custom_kinds = Counter([value["kind"] for value in problem.objects if not is_built_in(value)])
+    for kind, count in custom_kinds.items():
+        notes.append(Note(None, f"{counted(count, 'object')} of the kind {kind}: their controller is not run"))
+    explored = {workload.ref for workload in inventory.workloads}
     for kind, consequence in NOT_RUN.items():
-        if found := [each for each in inventory.of_kind(kind) if ref_of(each) not in explored]:
+        if found := [value for value in inventory.of_kind(kind) if ref_of(value) not in explored]:
             subject = ref_of(found[0]) if len(found) == 1 else None
             notes.append(Note(subject, f"{subject or counted(len(found), kind)}: {consequence}"))
-    if load := sum(each.is_load for each in inventory.workloads):
-        notes.append(
-            Note(
-                None,
-                f"{counted(load, 'pod')} of other controllers: only load; they are not replaced, and their budgets stop no drain",
-            )
-        )
-    scaled = {(each.ref.namespace, each.ref.name) for each in inventory.workloads if each.limits}
-    for each in inventory.of_kind("HorizontalPodAutoscaler"):
-        if (each["metadata"]["namespace"], each["spec"]["scaleTargetRef"]["name"]) not in scaled:
-            notes.append(Note(ref_of(each), f"{ref_of(each)}: its target is no workload of the input"))
-    for each in inventory.of_kind("ResourceQuota"):
-        notes += [
-            Note(ref_of(each), f"{ref_of(each)}: {name} is not counted")
-            for name in UNCOUNTED
-            if name in (each["spec"].get("hard") or ())
-        ]
-    for workload in [each for each in inventory.workloads if not each.is_load]:
-        notes += [
-            Note(workload.ref, f"{workload.ref}: {text}")
-            for text in dict.fromkeys(_left_out(workload, inventory.samples[workload]))
-        ]
+    if load := sum(workload.is_load for workload in inventory.workloads):
+        text = f"{counted(load, 'pod')} of other controllers: only load; they are not replaced, and their budgets stop no drain"
+        notes.append(Note(None, text))
+    scaled = {(workload.ref.namespace, workload.ref.name) for workload in inventory.workloads if workload.limits}
+    for autoscaler in inventory.of_kind("HorizontalPodAutoscaler"):
+        if (autoscaler["metadata"]["namespace"], autoscaler["spec"]["scaleTargetRef"]["name"]) not in scaled:
+            notes.append(Note(ref_of(autoscaler), f"{ref_of(autoscaler)}: its target is no workload of the input"))
+    for quota in inventory.of_kind("ResourceQuota"):
+        for name in UNCOUNTED:
+            if name in (quota["spec"].get("hard") or ()):
+                notes.append(Note(ref_of(quota), f"{ref_of(quota)}: {name} is not counted"))
+    for workload in inventory.workloads:
+        if workload.is_load:
+            continue
+        for text in dict.fromkeys(_left_out(workload, inventory.samples[workload])):
+            notes.append(Note(workload.ref, f"{workload.ref}: {text}"))
     return tuple(notes)
 
 
@@ -140,11 +139,11 @@ def _left_out(workload: Workload, pods: Sequence[PodInfo]) -> Iterator[str]:
         yield from [text for name, text in POD_FIELDS.items() if pod.spec.get(name)]
         if pod.scheduler_name != "default-scheduler":
             yield f"the default scheduler stands in for {pod.scheduler_name}"
-        if any("ephemeral" in each for each in pod.spec.get("volumes") or ()):
+        if any("ephemeral" in volume for volume in pod.spec.get("volumes") or ()):
             yield "its ephemeral volumes can be provisioned on every node, and use no quota"
-    if workload.limits and any(_deletes_claims(each) for each in workload.versions):
+    if workload.limits and any(_deletes_claims(version) for version in workload.versions):
         yield "its claims stay when it is scaled down"
-    if workload.ref.kind != "Pod" and any(request_of(PodInfo(each)) != request_of(pods[0]) for each in workload.pods):
+    if workload.ref.kind != "Pod" and any(request_of(PodInfo(existing)) != request_of(pods[0]) for existing in workload.pods):
         yield "its pods request other resources than its template, which counts instead"
 
 

@@ -3,6 +3,7 @@
 The model in `system` is fast because it abstracts from the memory of each process. This one keeps the informers, work queues
 and caches of every controller manager and scheduler, and delivers every watch event. It is far slower. Tests use it as the
 oracle of the fast model, and `kubeproof explore failover` uses it for the option `every_order` and for bugs in caches.
+It is also the default for the simplest settings without a `workload` (see `system.model`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""The settings of `kubeproof explore failover`, and the system that they describe."""
+"""The entry point of `kubeproof explore failover`: validates its settings and builds the explorer's model.
+
+`model` combines a workload (`workloads`), the ordinary transitions (`steps`), one kind of fault (`faults`) and the
+`properties`. The explorer gets the whole cluster as a single component, `Cluster`. Some settings select the slower model in
+`informers` instead, which keeps the caches of each process.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +48,7 @@ WITH_INFORMERS = ("none", of_faults.CRASH, of_faults.PAUSE, of_faults.PARTITION)
 
 
 class Cluster:
-    """The whole cluster as a single component. The argument of an event is the number of its move."""
+    """Presents the whole cluster to the explorer as one component. The argument of an event is the index of its move."""
 
     def __init__(self, steps: Steps, faults: Faults, left: Left) -> None:
         self._steps = steps
@@ -65,10 +70,10 @@ class Cluster:
         return (self._first,)
 
     def moves(self, state: State) -> list[Move]:
-        """Return all that can happen in a state."""
+        """Return all moves of a state. The last result is cached, since the explorer requests it once for each event."""
         last, moves = self._last
         if state is not last:
-            moves = [record(self.settings.workload, each) for each in (*self._steps.moves(state), *self._faults.moves(state))]
+            moves = [record(self.settings.workload, move) for move in (*self._steps.moves(state), *self._faults.moves(state))]
             if self._queue is not None:
                 moves = [*self._queue.track(state, moves)]
             self._last = state, moves
@@ -117,12 +122,12 @@ def model(
 ) -> Model:
     """Build the model. docs/failover.md explains the settings."""
     require_known("bugs", bugs, KNOWN_BUGS)
-    on = Bugs(bugs, fixes)
+    injected = Bugs(bugs, fixes)
     chosen = _choose_workload(workload or "replicaset", when_scaled, scalings)
     replicas = max(replicas, chosen.replicas_min)
     deletions = max(deletions, chosen.deletions_min)
     scalings = max(scalings, chosen.scalings_min)
-    pods = replicas + bool(scalings)
+    pods = replicas + 1 if scalings else replicas
     if pods > nodes:
         problem = "expected at most the number of nodes, of which each has capacity for one pod; with scalings, one less"
         if chosen.replicas_min > 1 or chosen.scalings_min:
@@ -143,15 +148,19 @@ def model(
             )
         sizes = masters, nodes, replicas, faults, deletions, scalings, lag
         return informers.model(*sizes, fault, symmetry=symmetry, every_order=every_order, bugs=bugs)
-    is_of_nodes = fault == of_faults.NODE
-    left = Left(faults, delays, deletions, scalings, outages + faults * is_of_nodes)
+    is_node_fault = fault == of_faults.NODE
+    left = Left(faults, delays, deletions, scalings, outages + faults if is_node_fault else outages)
     may_restore = fault == of_faults.RESTORE or (fault == of_faults.MACHINE and of_faults.loses_quorum(masters, faults, etcd))
-    keepers = (*([BACKUP] if may_restore else []), *([REPLICA] if _goes_back(on.of(ClientBugs()), fault, masters) else []))
+    keepers: tuple[str, ...] = ()
+    if may_restore:
+        keepers += (BACKUP,)
+    if _goes_back(injected.of(ClientBugs()), fault, masters):
+        keepers += (REPLICA,)
     allowed = frozenset([name for name, count in left._asdict().items() if count])
     has_shortcuts = fault in WITH_SHORTCUTS and chosen.allows_shortcuts
-    steps = Steps(Settings(chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts), on)
+    steps = Steps(Settings(chosen, nodes, replicas, lag, symmetry, keepers, allowed, has_shortcuts), injected)
     cluster = Cluster(steps, Faults(steps, fault, masters, etcd), left)
-    properties = Properties(steps, on.fixes)
+    properties = Properties(steps, injected.fixes)
     may_stop = fault in (of_faults.MACHINE, of_faults.RESTORE)
     budgets = (*left._fields, UPDATES)
     return Model(
@@ -163,7 +172,7 @@ def model(
         observable=properties.hazards(may_stop=may_stop),
         recoverable=(properties.convergence(budgets),),
         bounds={**left._asdict(), LAG: lag},
-        set_by={OUTAGES: FAULTS} if is_of_nodes and not outages else {},
+        set_by={OUTAGES: FAULTS} if is_node_fault and not outages else {},
         preventions=preventions(fault, faults, etcd),
         not_guaranteed=properties.exceptions(),
         describe=describe,

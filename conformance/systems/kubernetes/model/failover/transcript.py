@@ -1,7 +1,8 @@
-"""Moves as data: the `args` of each event in a Run, which docs/run-format.md describes.
+"""The machine-readable form of a failover counterexample: the `args` of each event in its Run file.
 
-The fields say what the sentences of narration.py say, with the same names, for tools that draw a Run or replay it on real
-components.
+A `Step` lists the requests that reach the API server, a change of leader, and what is stale, in flight or running afterwards.
+It says the same as the sentences of `narration`, with the same names. Tools use it to draw a counterexample, or to replay it on
+real components (`kubeproof replay --real`). docs/run-format.md describes the fields.
 """
 
 from __future__ import annotations
@@ -101,7 +102,7 @@ class Transcript:
         assert move.effect is not None
         process = self._rename(process)
         sender = self._senders[move.task.kind] if move.holder == NETWORK else process
-        step = Step([self._describe_exchange(sender, move.task.kind, each) for each in move.effect.exchanges])
+        step = Step([self._describe_exchange(sender, move.task.kind, exchange) for exchange in move.effect.exchanges])
         for removal in move.removals:
             step.requests += self._describe_removal(removal)
         if self._is_first:
@@ -117,9 +118,8 @@ class Transcript:
         """Add the state after a step, whose names the tokens now have, and return the fields."""
         for delay in after.delays:
             if delay.is_in_flight:
-                step.in_flight += [
-                    self._describe_request(self._name_holder(delay), delay.task.kind, each) for each in delay.items
-                ]
+                for request in delay.items:
+                    step.in_flight.append(self._describe_request(self._name_holder(delay), delay.task.kind, request))
             elif delay.holder == BACKUP:
                 step.stale.append(StaleCache(BACKUP, objects=self._rename_all(delay.items)))
             else:
@@ -136,9 +136,9 @@ class Transcript:
         return self._senders[delay.task.kind] if delay.holder == NETWORK else delay.holder
 
     def _describe_removal(self, removal: Effect) -> list[Request]:
-        node = next(each.node for each in removal.named[0])
+        node = next(item.node for item in removal.named[0])
         sender = self._rename(self._name_process(Task(KUBELET, node=node), CURRENT))
-        return [self._describe_exchange(sender, KUBELET, each) for each in removal.exchanges]
+        return [self._describe_exchange(sender, KUBELET, exchange) for exchange in removal.exchanges]
 
     def _describe_exchange(self, sender: str, controller: str, exchange: Exchange) -> Request:
         request = self._describe_request(sender, controller, exchange.request)
@@ -152,18 +152,18 @@ class Transcript:
     def _describe_request(self, sender: str, controller: str, item: Item) -> Request:
         value = self._rename(item.value)
         body = value["body"]
-        content_type = {name.lower(): each for name, each in value["headers"].items()}.get("content-type", "")
+        content_type = {name.lower(): header for name, header in value["headers"].items()}.get("content-type", "")
         return Request(sender, controller, value["method"], value["url"], content_type, body, _find_preconditions(body))
 
     def _rename_all(self, items: Iterable[Item]) -> list[Object]:
-        return [self._rename(each.value) for each in items]
+        return [self._rename(item.value) for item in items]
 
     def _rename(self, value: Any, field: str = "") -> Any:
         """Replace the tokens in a JSON value. That of a pod is its uid, and also its name if the name is generated."""
         if isinstance(value, dict):
-            return {self._rename(name, "name"): self._rename(each, name) for name, each in value.items()}
+            return {self._rename(name, "name"): self._rename(child, name) for name, child in value.items()}
         if isinstance(value, list):
-            return [self._rename(each, field) for each in value]
+            return [self._rename(child, field) for child in value]
         if not isinstance(value, str):
             return value
         if field != "name" and value.startswith("pod-") and TOKEN.fullmatch(value):

@@ -1,7 +1,10 @@
-"""Whether the key of a controller is in its work queue.
+"""Finds lost wake-ups in the failover model, by tracking whether a controller's key is in its work queue.
 
-Elsewhere the model lets a controller sync at any time, which assumes that each change that gives it work also queues its key.
-Here the controller's own event handlers decide that, so a lost wake-up is found.
+Elsewhere the model lets a controller sync at any time. That assumes that every change which gives it work also queues its key.
+`WorkQueue` runs the controller's own event handlers instead. If they ignore such a change, the task becomes `idle`, and cannot
+sync until another event, a restart or a periodic resync queues it.
+
+`system` enables this only for a StatefulSet with claims, whose controller depends on claims but has no event handler for them.
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ class WorkQueue:
     def __init__(self, syncs: Syncs, task: Task) -> None:
         self._syncs = syncs
         self._task = task
-        self._watches = {each.resource.plural: each for each in syncs.make_controller(task.kind).watches}
+        self._watches = {watch.resource.plural: watch for watch in syncs.make_controller(task.kind).watches}
         self._is_queued_by = cache(self._notify)
 
     def track(self, state: State, moves: Iterable[Move]) -> Iterator[Move]:
@@ -50,7 +53,7 @@ class WorkQueue:
 
     def _misses_work(self, before: State, after: State) -> bool:
         """Whether a sync before a move would have been the last one, although there is work after it."""
-        if any(each.holder == CURRENT and each.task == self._task for each in (*before.delays, *after.delays)):
+        if any(delay.holder == CURRENT and delay.task == self._task for delay in (*before.delays, *after.delays)):
             return False
         return self._syncs.is_done(before.items, self._task) and not self._syncs.is_done(after.items, self._task)
 
@@ -60,7 +63,7 @@ class WorkQueue:
             watch = self._watches.get(write.request.key.partition("/")[0])
             if watch is None or not write.has_changed:
                 continue
-            old, new = [each.value if each else None for each in (write.before, write.served.after)]
+            old, new = [item.value if item else None for item in (write.before, write.served.after)]
             if Key(DEFAULT, self._task.name) in watch.keys(View(), Change(watch.resource, old, new)):
                 return True
         return False

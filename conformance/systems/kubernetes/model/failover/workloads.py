@@ -1,4 +1,9 @@
-"""The workloads that can be explored: their objects, what users do to them, and what it means that one has converged."""
+"""The workloads of `kubeproof explore failover`, one for each value of the option `workload`.
+
+A `Workload` defines the initial objects (`create`), what users may do to them (`operate`), and when it has reached its desired
+state (`has_converged`). Every workload is called `web`, and each of its pods needs a whole node, so that two pods on one node
+reveal a scheduling error.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ FOREGROUND = "Foreground"
 
 
 class Workload:
-    """An object that has just been created, and whose pods users delete. They may also scale it."""
+    """The base of all workloads. By default it has just been created, and users may delete its pods and scale it."""
 
     resource: Resource
     size_field = "replicas"
@@ -62,11 +67,11 @@ class Workload:
 
     def own(self, items: Items) -> Item:
         """Return its object, which must exist."""
-        return next(each for each in items if each.collection == self.resource.plural)
+        return next(item for item in items if item.collection == self.resource.plural)
 
     def operate(self, items: Items, replicas: int) -> Iterator[Operation]:
         """Yield what users can do, whatever their budgets are. Runs name a step by its position in this order."""
-        yield from map(self._remove, [each.name for each in of(items, "pods") if is_active(each.value)])
+        yield from map(self._remove, [pod.name for pod in of(items, "pods") if is_active(pod.value)])
         for own in of(items, self.resource.plural):
             yield from self._change(own.value)
             if self.size_field:
@@ -76,12 +81,12 @@ class Workload:
     def has_converged(self, items: Items) -> bool:
         """Whether exactly the requested pods run, with the requested image."""
         spec = self.own(items).value["spec"]
-        pods = [each.value for each in of(items, "pods")]
-        active = [each for each in pods if is_active(each)]
+        pods = [item.value for item in of(items, "pods")]
+        active = [pod for pod in pods if is_active(pod)]
         return (
             len(active) == spec["replicas"]
-            and all(is_ready(each) and fields.image(each) == fields.image(spec["template"]) for each in active)
-            and {each.uid for each in running_containers(items)} == {each["metadata"]["uid"] for each in active}
+            and all(is_ready(pod) and fields.image(pod) == fields.image(spec["template"]) for pod in active)
+            and {item.uid for item in running_containers(items)} == {pod["metadata"]["uid"] for pod in active}
             and not any(map(is_deleted, pods))
         )
 
@@ -92,7 +97,7 @@ class Workload:
         return []
 
     def _next_sizes(self, size: int, replicas: int) -> list[int]:
-        return [each for each in (replicas - 1, replicas + 1) if each != size]
+        return [new_size for new_size in (replicas - 1, replicas + 1) if new_size != size]
 
 
 class ReplicaSet(Workload):
@@ -164,8 +169,8 @@ class Job(Workload):
 
     def has_converged(self, items: Items) -> bool:
         """Whether there are Jobs, and all have finished and counted their pods."""
-        jobs = [each.value for each in of(items, "jobs")]
-        is_counted = not any(is_tracked(each.value) for each in of(items, "pods"))
+        jobs = [job.value for job in of(items, "jobs")]
+        is_counted = not any(is_tracked(pod.value) for pod in of(items, "pods"))
         return bool(jobs) and all(map(is_finished, jobs)) and is_counted and not running_containers(items)
 
 
@@ -208,8 +213,8 @@ class DeletedReplicaSet(ReplicaSet):
         if owners := of(items, self.resource.plural):
             return not is_deleted(owners[0].value) and super().has_converged(items)
         pods = of(items, "pods")
-        has_garbage = any(each.owner or is_deleted(each.value) for each in pods)
-        return not has_garbage and {each.uid for each in running_containers(items)} <= {each.uid for each in pods}
+        has_garbage = any(pod.owner or is_deleted(pod.value) for pod in pods)
+        return not has_garbage and {item.uid for item in running_containers(items)} <= {pod.uid for pod in pods}
 
     def _change(self, own: Object) -> list[Operation]:
         return [] if is_deleted(own) else [users.delete_owner(self.path, self.policy)]
@@ -238,9 +243,9 @@ def template(image: str, **spec: Any) -> Object:
 
 def of(items: Iterable[Item], collection: str) -> list[Item]:
     """Return the objects of a collection."""
-    return [each for each in items if each.collection == collection]
+    return [item for item in items if item.collection == collection]
 
 
 def running_containers(items: Items) -> list[Item]:
     """Return the containers that have not exited."""
-    return [each for each in of(items, CONTAINERS) if not each.value["status"]]
+    return [item for item in of(items, CONTAINERS) if not item.value["status"]]

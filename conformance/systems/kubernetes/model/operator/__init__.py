@@ -1,4 +1,12 @@
-"""An operator of a user, as a model: its replicas with the API server, of which any may be leader, be paused and crash."""
+"""Model-checks an operator that a user has written as a Python `reconcile` function.
+
+`operator_model` runs several replicas of that function against the reference API server. The explorer tries every way in which
+a leader can be paused, be replaced, resume or crash between two requests, and checks the user's rules on the stored objects.
+One call of the function is a *pass*.
+
+`replica` makes a component of the function, `turns` interleaves the replicas, `rules` converts the user's rules to properties,
+and `requests` validates the input. Operators that run as real processes are tested by `conformance/operators/` instead.
+"""
 
 from __future__ import annotations
 
@@ -47,8 +55,9 @@ def operator_model(
             raise InvalidInput(name, None, f"expected a whole number of at least {least}, got {value!r}")
     if not callable(reconcile):
         raise InvalidInput("reconcile", None, f"expected a function, got {type(reconcile).__name__}")
+    # Each of the last `lagging` replicas gets its own stale API server. The others share server 0.
     servers = [max(0, number - (replicas - lagging)) for number in range(1, replicas + 1)]
-    operators = {f"replica {number}": Operator(reconcile, each) for number, each in enumerate(servers, 1)}
+    operators = {f"replica {number}": Operator(reconcile, server_index) for number, server_index in enumerate(servers, 1)}
     server = Api([ACCOUNT, *given("setup", setup)], lagging=lagging)
     changed = given("changes", changes)
     user: dict[str, Program] = {USER: Changes(changed)} if changed else {}
@@ -71,12 +80,17 @@ def operator_model(
     )
 
 
-def _stopped(operator: Operator, busy: Suspended) -> str:
-    """Word a stop between two requests."""
-    sent = operator.request_in(busy) if busy.event == RECONCILE else None
+def _stopped(operator: Operator, suspended: Suspended) -> str:
+    """Describe a component that has stopped between two requests."""
+    sent = operator.request_in(suspended) if suspended.event == RECONCILE else None
     write = sent and sentences.of_request(sent.request())
-    what = f"{write.verb} {write.object}" if write else f"read {sent.url}" if sent else "make a change"
-    return f"is about to {what}" if is_leading(busy) else f"is paused before it can {what}"
+    if write:
+        what = f"{write.verb} {write.object}"
+    elif sent:
+        what = f"read {sent.url}"
+    else:
+        what = "make a change"
+    return f"is about to {what}" if is_leading(suspended) else f"is paused before it can {what}"
 
 
 def _describe(operator: Operator, value: Any) -> str:

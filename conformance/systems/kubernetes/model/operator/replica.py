@@ -1,4 +1,10 @@
-"""A replica of a user's operator: a function that sends requests, as a component whose state is the responses so far."""
+"""Turns a user's `reconcile` function into a component that the explorer can stop between any two requests.
+
+A running Python function cannot be copied, so the state of a pass (one call of the function) is the list of responses that it
+has received. To find its next request, `Operator` calls the function again, replays these responses, and aborts it with an
+exception at the first new request. This works only for a deterministic function, so a function that sends other requests on a
+replay is reported as invalid input.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +37,7 @@ REQUESTS_MAX = (CHAIN_MAX - 1) // 2
 
 
 class _Stop(BaseException):
-    """Ends a pass at its next request. Operators catch Exception."""
+    """Aborts a pass at its next request. It is no Exception, because operators catch those."""
 
 
 @dataclass(frozen=True)
@@ -65,17 +71,17 @@ class Operator(Program):
         return change
 
     def request_in(self, busy: Suspended) -> Sent | None:
-        """The next request of a pass that has started."""
-        responses: Any = tuple([each.answer for each in busy.answers])
+        """Return the next request of a pass that has started."""
+        responses: Any = tuple([response.answer for response in busy.answers])
         return self.request_after(responses)
 
     def request_after(self, responses: Answers) -> Sent | None:
-        """The request after these responses, None at the end of the pass. Raises InvalidInput."""
+        """Return the request that follows these responses, or None at the end of the pass. Raises InvalidInput."""
         if responses not in self._next:
             before = [self.request_after(responses[:count]) for count in range(len(responses))]
             first = self._run(responses)
             self._require_same(before, first)
-            if first[-1] is None:  # the next pass shows what this one has left behind
+            if first[-1] is None:  # The pass is complete. A second one reveals any state that it has left behind.
                 self._require_same(first, self._run(responses))
             if first == [None]:
                 raise mistake(self.reconcile, "expected a function that calls its argument to send requests, it has sent none")
@@ -86,7 +92,7 @@ class Operator(Program):
         return self._next[responses]
 
     def _run(self, responses: Answers) -> list[Sent | None]:
-        """The requests of a pass up to the first without a response. If it ends before that, the last one is None."""
+        """Return the requests of a pass up to the first one without a response. If the pass ends earlier, append None."""
         requests: list[Sent | None] = []
         problems: list[str] = []
 
@@ -121,7 +127,7 @@ class Operator(Program):
 
 
 def mistake(function: object, problem: str) -> InvalidInput:
-    """An error in a function of the user, with the place where it is defined."""
+    """Return the error for a mistake in a user's function, with the file and line of its definition."""
     code = getattr(function, "__code__", None)
     if code is None:
         return InvalidInput(name_of(function), None, problem)
@@ -129,5 +135,5 @@ def mistake(function: object, problem: str) -> InvalidInput:
 
 
 def name_of(function: object) -> str:
-    """The name of a function, also of a partial one or of an object that can be called."""
+    """Return the name of a function, of a partial function, or of a callable object."""
     return str(getattr(getattr(function, "func", function), "__name__", type(function).__name__))

@@ -1,4 +1,9 @@
-"""The requests of an operator and its user. A mistake in one would leave nothing to check, so it is an error."""
+"""Validates the requests of an operator model, so that a typo cannot make its rules hold vacuously.
+
+An operator that writes to a misspelled path changes nothing, and so violates nothing. `checked` and `given` reject malformed
+requests up front. After the search, `require_effects` rejects a model in which a request failed in every state, or in which no
+object ever changed. All of these are reported as invalid input.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +30,7 @@ NAMESPACE = re.compile(r"/namespaces/([^/?]+)/(?!status|finalize)")
 
 
 def checked(method: object, path: object, value: Any = None, server: int = 0) -> Sent:
-    """A request as a value. Raises ValueError."""
+    """Validate a request, and return it as a hashable value. Raises ValueError."""
     if not isinstance(method, str) or method not in METHODS:
         raise ValueError(f"expected one of the methods {', '.join(METHODS)}, got {method!r}")
     if not isinstance(path, str) or not path.startswith("/"):
@@ -41,20 +46,20 @@ def checked(method: object, path: object, value: Any = None, server: int = 0) ->
 
 
 def given(field: str, changes: Sequence[Change]) -> tuple[Sent, ...]:
-    """The requests in an argument of the model. Raises InvalidInput."""
+    """Validate the requests in the argument `field` of the model. Raises InvalidInput."""
     requests = []
-    for number, each in enumerate(changes):
+    for number, change in enumerate(changes):
         try:
-            if not isinstance(each, tuple | list) or len(each) not in (2, 3):
-                raise ValueError(f"expected (method, path) or (method, path, value), got {each!r:.60}")
-            requests.append(checked(*each))
+            if not isinstance(change, tuple | list) or len(change) not in (2, 3):
+                raise ValueError(f"expected (method, path) or (method, path, value), got {change!r:.60}")
+            requests.append(checked(*change))
         except ValueError as error:
             raise InvalidInput(f"{field}[{number}]", None, str(error)) from None
     return tuple(requests)
 
 
 def shown(sent: Sent | None) -> str:
-    """A request for people; None is the end of a pass."""
+    """Format a request for an error message. None stands for the end of a pass."""
     return "no further request" if sent is None else f"{sent.method} {sent.url}"
 
 
@@ -71,29 +76,34 @@ class Changes(User):
 
 
 def require_effects(server: Api, components: Sequence[str], steps: Iterable[Transition]) -> None:
-    """Raise InvalidInput if the steps of a whole search show a request that is in vain in every state."""
-    of_user: dict[Sent, set[Got]] = {}
-    of_operator: dict[tuple[str, str], dict[Got, Sent]] = {}
+    """Raise InvalidInput if the transitions of a complete search contain a request that fails in every state."""
+    user_responses: dict[Sent, set[Got]] = {}
+    operator_responses: dict[tuple[str, str], dict[Got, Sent]] = {}
     states: set[Stored] = set()
     for _, _, cause, step in steps:
         if isinstance(cause, Message) and isinstance(cause.body, Asked):
             sent, response, stored = _served(cause.body, step)
             states.add(stored)
             if components[cause.body.caller] == USER:
-                of_user.setdefault(sent, set()).add(response)
+                user_responses.setdefault(sent, set()).add(response)
             else:
-                of_operator.setdefault((sent.method, sent.url), {})[response] = sent
-    for sent, responses in of_user.items():
+                operator_responses.setdefault((sent.method, sent.url), {})[response] = sent
+    # Responses sort by their status code, so the smallest is the most successful.
+    for sent, responses in user_responses.items():
         if min(responses).code >= 300:
             raise _rejected(sent, max(responses), "expected that the API server accepts the change in some state")
-    has_written = any(min(each).code < 300 for (method, _), each in of_operator.items() if method != "GET")
-    for (method, url), each in of_operator.items():
+    has_written = any(min(outcomes).code < 300 for (method, _), outcomes in operator_responses.items() if method != "GET")
+    for (method, url), requests_by_response in operator_responses.items():
         # An operator that gets its work done may well probe for an optional kind, or try to change an immutable field.
-        if all(map(_is_futile, each)) and (method == "POST" or not has_written):
-            raise _rejected(each[min(each)], min(each), "expected that the operator's request can succeed in some state")
-        if not has_written and (found := NAMESPACE.search(url)) and not _exists(server, found[1], states):
-            raise InvalidInput(f"{method} {url}", None, f"expected a namespace of the setup or the changes, got {found[1]}")
-    if not any(each.log for each in states):
+        if all(map(_is_futile, requests_by_response)) and (method == "POST" or not has_written):
+            raise _rejected(
+                requests_by_response[min(requests_by_response)],
+                min(requests_by_response),
+                "expected that the operator's request can succeed in some state",
+            )
+        if not has_written and (namespace := NAMESPACE.search(url)) and not _exists(server, namespace[1], states):
+            raise InvalidInput(f"{method} {url}", None, f"expected a namespace of the setup or the changes, got {namespace[1]}")
+    if not any(state.log for state in states):
         raise InvalidInput("reconcile", None, "expected that the operator or the user changes an object, or no rule could fail")
 
 
@@ -102,7 +112,7 @@ def _served(asked: Any, step: Any) -> tuple[Sent, Got, Stored]:
 
 
 def _is_futile(response: Got) -> bool:
-    """Whether a response says more than that an object is missing, exists, or has changed."""
+    """Whether a response says that the request itself is wrong, not just that its object is missing, exists or has changed."""
     if response.code == 404:
         details = (response.body.get("details") if isinstance(response.body, dict) else None) or {}
         return not details.get("name") or details.get("kind") == "namespaces"
@@ -110,7 +120,7 @@ def _is_futile(response: Got) -> bool:
 
 
 def _exists(server: Api, namespace: str, states: Iterable[Stored]) -> bool:
-    return any(namespace in names(View(server, each).all("namespaces")) for each in states)
+    return any(namespace in names(View(server, state).all("namespaces")) for state in states)
 
 
 def _rejected(sent: Sent, response: Got, expected: str) -> InvalidInput:

@@ -1,4 +1,9 @@
-"""The rules about an operator: functions of the objects, which name kinds as kubectl does."""
+"""Converts the rules that a user states about an operator into properties for the explorer.
+
+A rule is a predicate on the stored objects, such as `len(view.all("pods")) <= 1`. Its name and docstring become the property's
+id and sentence. `Kinds` resolves the kind names in a rule as kubectl would, including custom resources. An unknown name is an
+error, since an empty list would let the rule hold vacuously.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +30,7 @@ Rule = Callable[[View], bool]
 
 
 def _by_name(kinds: Iterable[Kind]) -> dict[str, str]:
-    """The folders of the kinds that are stored, by each name that kubectl accepts, in lower case."""
+    """Map each lower-case name that kubectl accepts for a stored kind to the kind's folder in etcd."""
     return {
         f"{name}{suffix}".rstrip("."): kind.folder
         for kind in kinds
@@ -47,7 +52,7 @@ class Kinds:
         self._changes = changes
 
     def folder(self, rule: Rule, name: str) -> str:
-        """Where the objects of a kind are stored. Raises InvalidInput."""
+        """Return the folder in etcd of the kind that a rule names. Raises InvalidInput."""
         key = str(name).lower().rstrip(".")
         if folder := BUILT_IN.get(key) or self._custom.get(key):
             return folder
@@ -56,13 +61,15 @@ class Kinds:
 
     @cached_property
     def _custom(self) -> dict[str, str]:
-        """A rule names a kind before its definition exists, so one run without faults looks ahead."""
+        """The folders of custom kinds. A rule may name one before its CRD exists, so a run without faults looks ahead."""
         state = self._reconciled(self.server.initial())
         for change in self._changes:
             state = self._reconciled(self._served(state, change)[0])
         versions = range(FIRST_VERSION, FIRST_VERSION + len(state.log) + 1)
-        definitions = [each for at in versions for each in View(self.server, state).at(at, CUSTOM_RESOURCE_DEFINITION.folder)]
-        return _by_name([kind for each in definitions if each["status"]["conditions"] for kind in kinds_of(each)])
+        definitions = [
+            crd for version in versions for crd in View(self.server, state).at(version, CUSTOM_RESOURCE_DEFINITION.folder)
+        ]
+        return _by_name([kind for crd in definitions if crd["status"]["conditions"] for kind in kinds_of(crd)])
 
     def _reconciled(self, state: Stored) -> Stored:
         responses: Answers = ()
@@ -89,7 +96,7 @@ class _Objects(View):
 def properties(
     kinds: Kinds, always: Sequence[Rule], recoverable: Sequence[Rule]
 ) -> tuple[tuple[Property, ...], tuple[Recoverable, ...]]:
-    """The rules as properties. Raises InvalidInput."""
+    """Return the invariants and the recovery goals for a user's rules. Raises InvalidInput."""
     for field, rules in (("always", always), ("recoverable", recoverable)):
         if not isinstance(rules, Iterable) or isinstance(rules, Iterator) or not all(map(callable, rules)):
             raise InvalidInput(field, None, f"expected a list of functions, got {rules!r:.60}")
@@ -105,7 +112,7 @@ def properties(
         return rule(_Objects(kinds.server, stored, partial(kinds.folder, rule)))
 
     def is_reached(rule: Rule, stored: Stored, *others: object) -> bool:
-        """What the leader undoes in the same pass is no recovery."""
+        """Whether a goal holds between passes. A state that the leader may undo in the same pass is no recovery."""
         return not any(map(is_leading, others)) and holds(rule, stored)
 
     return (

@@ -1,10 +1,12 @@
-"""How the requests of an operator's replicas and of a user interleave.
+"""Interleaves the individual requests of an operator's replicas with those of a user.
 
-`Programs` takes a whole pass in one step, or with a pause all of it up to the next write. That keeps counterexamples short, but
-hides the states in between. So a replica may also send its requests one at a time. While the leader is between two of them, the
-user may act, and the other replicas are on standby until it has ended its pass or is paused.
+`Programs` runs a whole pass (one call of `reconcile`) in one step, or with a pause everything up to the next write. That keeps
+counterexamples short, but hides the states in between. So `Turns` also lets a replica send its requests one at a time. While
+the leader is between two of them, the user may act, and the other replicas stay on standby until it finishes its pass or is
+paused.
 
-These steps are joint events, which come last among the successors of a state: stored counterexamples hold the others' numbers.
+These extra steps are joint events, because those come last among the successors of a state. Stored counterexamples refer to the
+other steps by their index, which must not shift.
 """
 
 from __future__ import annotations
@@ -37,10 +39,10 @@ def is_leading(state: object) -> bool:
 
 
 class Turns(Programs):
-    """The system. A replica in the middle of a pass is Suspended, and late once it has been paused."""
+    """The explorer's system. A replica in the middle of a pass is `Suspended`, with `is_late` once it has been paused."""
 
     def joint_events(self) -> Iterator[JointEvent]:
-        """The single requests of each replica, and its pause."""
+        """Yield for each replica the events of a single read, a single write, and a pause."""
         for replica in self._replicas():
             for event, costs in ((READ, None), (WRITE, None), (PAUSE, LATE)):
                 yield JointEvent(event.name, tuple([event if at == replica else None for at in range(len(self.names))]), costs)
@@ -57,30 +59,30 @@ class Turns(Programs):
             return super().step(component, state, event)
         if state == STANDBY:
             return None
-        busy = Suspended(IDLE, RECONCILE) if state == IDLE else state
-        sent = self._next(component, busy)
+        suspended = Suspended(IDLE, RECONCILE) if state == IDLE else state
+        sent = self._next(component, suspended)
         if sent is None or (sent.method == "GET") != (event == READ):
             return None
         request = Message(self.names.index(API), Asked(Component(component), sent), synchronous=True)
-        return Step(busy._replace(event=event), (request,))
+        return Step(suspended._replace(event=event), (request,))
 
     def receive(self, component: int, state: Any, message: Message) -> Step | None:
         """Stop after the response to a single request."""
         if not isinstance(message.body, Answered) or state.event not in (READ, WRITE):
             return super().receive(component, state, message)
-        busy = state._replace(event=RECONCILE, answers=(*state.answers, message.body))
-        has_ended = self._next(component, busy) is None
-        notifications = self._others(component, IDLE if has_ended else STANDBY) if is_leading(busy) else ()
-        return Step(busy.before if has_ended else busy, notifications)
+        suspended = state._replace(event=RECONCILE, answers=(*state.answers, message.body))
+        has_ended = self._next(component, suspended) is None
+        notifications = self._others(component, IDLE if has_ended else STANDBY) if is_leading(suspended) else ()
+        return Step(suspended.before if has_ended else suspended, notifications)
 
-    def _next(self, component: int, busy: Suspended) -> Sent | None:
+    def _next(self, component: int, suspended: Suspended) -> Sent | None:
         replica = self.programs[component]
         assert isinstance(replica, Operator)
-        return replica.request_in(busy)
+        return replica.request_in(suspended)
 
     def _replicas(self) -> list[int]:
         return [component for component, program in enumerate(self.programs) if isinstance(program, Operator)]
 
     def _others(self, leader: int, state: str) -> tuple[Message, ...]:
         """Put the other replicas into this state. One that is paused gets there when its own pass ends."""
-        return tuple([Message(each, Notification(state), synchronous=True) for each in self._replicas() if each != leader])
+        return tuple([Message(other, Notification(state), synchronous=True) for other in self._replicas() if other != leader])
