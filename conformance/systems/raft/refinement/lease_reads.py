@@ -1,7 +1,10 @@
-"""The ticks of members with clocks (../clocks.py), in the terms of models/lease_reads.py.
+"""The refinement mapping from the Raft model with real timers (../clocks.py) to the specification models/lease_reads.py.
 
-A step is a tick with all its messages. Known of a member: its term, whether it leads, and the ticks since it has answered a
-heartbeat or restarted. So it may vote, also for itself, only an election timeout after that.
+Lease-based reads are safe only if a member does not vote, even for itself, within an election timeout after it has responded to
+a heartbeat or restarted. With this mapping, `kubeproof explore` checks that impl/raft's timers ensure that.
+
+A member is mapped to its term, whether it is leader, and the ticks since its last heartbeat response or restart. One step of
+the model is a tick with all its messages, and maps to a sequence of the specification's actions.
 """
 
 from __future__ import annotations
@@ -34,15 +37,16 @@ WORLD = World(
 )
 
 Proposal = tuple[str, dict[str, Any]]
+"""An action of the specification that a step should correspond to: its name and its arguments."""
 
 
 def leaves_out(model: Model) -> list[str]:
-    """Return what of a model cannot be judged."""
+    """Return the features of a model that this mapping does not cover."""
     return [] if isinstance(model.system, Clocks) else ["other systems than raft-clocks"]
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """Return all ticks."""
+    """Translate the explored ticks into the specification's terms."""
     assert isinstance(model.system, Clocks)
     first = First(_known(model.system, Position()), frozenset())
     return Reading(WORLD, [first], [*taken], partial(_abstract, model.system, Alike()))
@@ -63,7 +67,7 @@ def _abstract(clocks: Clocks, alike: Alike[Known], taken: Transition) -> Abstrac
         spec.heartbeat_term: {(heartbeat,): heartbeat[1] for heartbeat in heartbeats},
     }
     known = _known(clocks, before)
-    known.close(spec.heartbeat_sent, ())  # those of earlier ticks are no elements
+    known.close(spec.heartbeat_sent, ())  # Heartbeats of earlier ticks are not part of this step's universe.
     return Abstract(
         alike(known), frozenset(), calls, alike(_known(clocks, after)), frozenset(), {spec.Heartbeat: heartbeats}, contents
     )

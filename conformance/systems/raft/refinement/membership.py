@@ -1,12 +1,16 @@
-"""Maps Raft's local steps to models/membership.py, with membership changes and asynchronous writes.
+"""The refinement mapping from the Raft model to models/membership.py, which adds membership changes and asynchronous writes.
 
-An element of sort Entry is a log up to that entry. Messages contain only the index and term of entries in the sender's log. If
-the receiver has that entry, all earlier ones are the same (`one_entry`); if not, it does not use their contents. So `Place` is
-sufficient for such an entry.
+With it, `kubeproof explore` checks that each step of impl/raft is a sequence of actions of the proven specification. `Member`
+is the part of a member's state that matters, `known_of` maps it to the specification's relations, and `Course` derives a step's
+actions. Their one-letter arguments are the parameter names in the specification.
 
-Pending writes complete later and in order. Each contains the member's state at the time of the request. The messages released by
-a write depend on the data stored then, and the member may have entered a newer term meanwhile. So the view of a pending write
-contains its data, its vote, and whether it releases requests for votes.
+The specification identifies an entry with the whole log up to it, but messages refer to entries only by index and term. If the
+receiver has that entry, all earlier ones are the same (`one_entry`). If not, it does not use their contents, so a `Place`,
+which is just index and term, is sufficient.
+
+Pending writes ("in hand") complete later and in order. Each contains the member's state at the time of the request. The
+messages that a write releases depend on that state, although the member may have entered a newer term meanwhile. So a pending
+write is mapped to its data, its vote, and whether it releases requests for votes.
 """
 
 from __future__ import annotations
@@ -49,14 +53,14 @@ class Shown(tuple[Entry, ...]):
     __slots__ = ()
 
     def __repr__(self) -> str:
-        entries = (f"{each.term}/{each.index}" + "c" * is_change(each) for each in self[1:])
+        entries = (f"{entry.term}/{entry.index}{'c' if is_change(entry) else ''}" for entry in self[1:])
         return f"[{' '.join(entries)}]"
 
 
 EMPTY: Log = Shown((Entry(0, 0),))
 
 BEYOND = ("compactions", "pre_vote", "heartbeats", "endless_heartbeats", "reads")
-"""Features of a setup that this map does not cover (docs/specifications/membership.md)."""
+"""The options of a setup that this mapping does not cover (docs/specifications/membership.md)."""
 
 
 class Place(NamedTuple):
@@ -75,18 +79,18 @@ class Append(NamedTuple):
 
 
 class Halves(NamedTuple):
-    """The voters of a configuration."""
+    """The voters of a configuration. `outgoing` is empty unless it is joint."""
 
     incoming: frozenset[int]
     outgoing: frozenset[int] = frozenset()
 
     def is_quorum(self, members: frozenset[int]) -> bool:
-        """Whether these members are a majority of each half. Outside of joint consensus there is only one half."""
+        """Return whether these members are a majority of each half. Outside of joint consensus there is only one half."""
         return all(is_majority(members, half) for half in self if half)
 
 
 def is_majority(members: frozenset[int], voters: frozenset[int]) -> bool:
-    """Whether more than half of the voters are among these members."""
+    """Return whether more than half of the voters are among these members."""
     return 2 * len(members & voters) > len(voters)
 
 
@@ -106,7 +110,7 @@ class Tree:
 
     @classmethod
     def of(cls, first: ConfState, logs: Iterable[Log]) -> Tree:
-        """The tree of these logs and all their prefixes."""
+        """Build the tree of these logs and all their prefixes."""
         configurations: dict[Log, Halves] = {EMPTY: Halves(frozenset(first.voters), frozenset(first.voters_outgoing))}
         places: dict[Place, Log | Place] = {Place(0, 0): EMPTY}
         for log in sorted({log[:end] for log in logs for end in range(2, len(log) + 1)}, key=lambda log: (len(log), log)):
@@ -120,24 +124,24 @@ class Tree:
         return list(self.configurations)
 
     def asked_with(self, request: Message) -> Log | Place:
-        """The log that a candidate states in its request for votes."""
+        """Return the log that a candidate claims in its request for votes."""
         place = Place(request.index, request.log_term)
         return self.places.get(place, place)
 
 
 def changed(before: Halves, entry: Entry) -> Halves:
-    """The configuration after one more entry. It does not include learners."""
+    """Return the voters after one more entry. Learners are ignored."""
     if not is_change(entry):
         return before
     change = change_in(entry)
     if change.leave_joint():
         return Halves(before.incoming)
     voters = set(before.incoming)
-    for each in change.changes:
-        if each.type is ConfChangeType.ConfChangeAddNode:
-            voters.add(each.node_id)
-        elif each.type is not ConfChangeType.ConfChangeUpdateNode:
-            voters.discard(each.node_id)
+    for single in change.changes:
+        if single.type is ConfChangeType.ConfChangeAddNode:
+            voters.add(single.node_id)
+        elif single.type is not ConfChangeType.ConfChangeUpdateNode:
+            voters.discard(single.node_id)
     voters.discard(NO_ID)  # stands for no change (etcd confchange.go)
     _, joint = change.enter_joint()
     return Halves(frozenset(voters), before.incoming if joint else before.outgoing)
@@ -152,7 +156,7 @@ def is_change(entry: Entry) -> bool:
 
 
 def version(log: Log) -> int:
-    """The number of membership changes in a log."""
+    """Return the number of membership changes in a log, which the specification calls its version."""
     return sum(map(is_change, log))
 
 
@@ -160,7 +164,7 @@ def version(log: Log) -> int:
 
 
 class Image(NamedTuple):
-    """The data of a member that is stored, or will be after a write."""
+    """A member's persistent state: as it is on disk, in a pending write, or in memory."""
 
     term: int
     vote: int
@@ -168,7 +172,7 @@ class Image(NamedTuple):
     commit: int
 
     def with_write(self, entries: Sequence[Entry], hard_state: HardState) -> Image:
-        """The data after one more write."""
+        """Return the state after one more write."""
         log = (*self.log[: entries[0].index], *entries) if entries else self.log
         term, vote, commit = hard_state if hard_state != EMPTY_HARD_STATE else (self.term, self.vote, self.commit)
         return Image(term, vote, log, commit)
@@ -196,12 +200,12 @@ class Member(NamedTuple):
         return self.role is StateType.StateCandidate
 
     def match(self, member: int) -> int:
-        """The index up to which this leader knows the member's log to match its own."""
+        """Return the index up to which this leader knows the member's log to match its own."""
         return dict(self.matches).get(member, 0)
 
 
 def member_of(state: Running) -> Member:
-    """The view of a member's state."""
+    """Extract the part of a member's state that the specification speaks of."""
     raft = state.node.raft
     (stored, *in_hand, now) = images_of(state)
     handed = state.ready.committed_entries if state.ready is not None else ()
@@ -213,11 +217,11 @@ def member_of(state: Running) -> Member:
 
 
 def _asks_for_votes(work: Message) -> bool:
-    return any(each.type is MessageType.MsgVote for each in work.responses)
+    return any(response.type is MessageType.MsgVote for response in work.responses)
 
 
 def images_of(state: Running) -> list[Image]:
-    """The stored data, the data after each pending write, and the data in memory."""
+    """Return the persistent state on disk, after each pending write, and in memory."""
     storage = state.storage
     images = [Image(storage.hard_state.term, storage.hard_state.vote, storage.entries, storage.hard_state.commit)]
     for entries, hard_state in _in_hand(state):
@@ -228,7 +232,7 @@ def images_of(state: Running) -> list[Image]:
 def _in_hand(state: Running) -> list[tuple[Sequence[Entry], HardState]]:
     if state.ready is not None:
         return [(state.ready.entries, state.ready.hard_state)]
-    return [(each.entries, HardState(each.term, each.vote, each.commit)) for each in state.writes]
+    return [(write.entries, HardState(write.term, write.vote, write.commit)) for write in state.writes]
 
 
 # ---- facts of states and messages
@@ -251,25 +255,28 @@ class Map:
         self.seen = Once(partial(seen_in, known))
 
     def abstract(self, step: Step) -> Abstract:
-        """The step in terms of the specification."""
+        """Translate a step into the specification's terms."""
         (before, before_known, before_knowledge) = self.seen(step.before)
         (after, after_known, after_knowledge) = self.seen(step.after)
-        told = [] if step.message is None else [step.message]
+        received = [] if step.message is None else [step.message]
         course = Course(before, after, step, self.tree)
         course.run()
-        appends = [*(append_in(each, before.now.log) for each in told), *(append_in(each, after.now.log) for each in step.sends)]
-        known = list(dict.fromkeys(each for each in appends if each is not None))
+        appends = [
+            *(append_in(message, before.now.log) for message in received),
+            *(append_in(message, after.now.log) for message in step.sends),
+        ]
+        elements = list(dict.fromkeys(append for append in appends if append is not None))
         return Abstract(
             before_known,
-            before_knowledge.union(*(facts_received(each, before, self.tree) for each in told)),
+            before_knowledge.union(*(facts_received(message, before, self.tree) for message in received)),
             tuple(course.calls),
             after_known,
-            after_knowledge.union(*(facts_sent(each, course.log_of(each)) for each in step.sends)),
-            {spec.Append: known} if known else {},
+            after_knowledge.union(*(facts_sent(message, course.log_of(message)) for message in step.sends)),
+            {spec.Append: elements} if elements else {},
             {
-                spec.append_term: {(m,): m.term for m in known},
-                spec.append_last: {(m,): m.last for m in known},
-                spec.append_commit: {(m,): m.commit for m in known},
+                spec.append_term: {(m,): m.term for m in elements},
+                spec.append_last: {(m,): m.last for m in elements},
+                spec.append_commit: {(m,): m.commit for m in elements},
             },
         )
 
@@ -281,7 +288,7 @@ def seen_in(known: Callable[[Member], Known], state: Running) -> Seen:
 
 
 def known_of(terms: Iterable[int], member: Member) -> Known:
-    """The facts about a member."""
+    """Return the values of the specification's relations that a member's state determines."""
     known = Known()
     now = member.now
     stored = member.stored
@@ -309,7 +316,10 @@ def _map_term(known: Known, member: int, image: Image, relations: tuple[Any, Any
     known.close(current, (member,), image.term)
     known.close(left, (member,), *range(image.term))
     for term in _from(image.term, terms):
-        known.close(voted, (member, term), *([image.vote] if term == image.term and image.vote != NO_ID else []))
+        if term == image.term and image.vote != NO_ID:
+            known.close(voted, (member, term), image.vote)
+        else:
+            known.close(voted, (member, term))
 
 
 def _from(first: int, terms: Iterable[int]) -> Iterator[int]:
@@ -317,7 +327,7 @@ def _from(first: int, terms: Iterable[int]) -> Iterator[int]:
 
 
 def append_in(message: Message, log: Log) -> Append | None:
-    """The append in a message, for a receiver with this log. None if there is none or it does not match the log."""
+    """Return the append in a message, for a receiver with this log, or None if there is none that matches the log."""
     previous = entry_of(log, message.index, message.log_term)
     if message.type is not MessageType.MsgApp or isinstance(previous, Place):
         return None
@@ -326,35 +336,37 @@ def append_in(message: Message, log: Log) -> Append | None:
 
 
 def entry_of(log: Log, index: int, term: int) -> Log | Place:
-    """The entry of this index and term: the log up to it if `log` contains it, otherwise a Place."""
+    """Return the entry with this index and term: the log up to it if `log` contains it, and otherwise a Place."""
     return Shown(log[: index + 1]) if index < len(log) and log[index].term == term else Place(index, term)
 
 
 def own_entries(log: Log, term: int, last: int) -> list[Log]:
-    """The entries of a term up to an index. An acknowledgement to the leader of that term covers these."""
+    """Return the entries of a term up to an index. An acknowledgement to that term's leader covers these."""
     return [Shown(log[: index + 1]) for index in range(1, min(last + 1, len(log))) if log[index].term == term]
 
 
 def knowledge(member: Member) -> Iterator[Fact]:
-    """The facts that a member relies on: votes and acknowledgements."""
+    """Yield the facts about others that a member relies on: their votes and acknowledgements."""
     for voter in member.votes:
         yield spec.vote_granted, (voter, member.now.term, member.id)
     for other, match in member.matches:
         yield from ((spec.acked, (other, entry)) for entry in own_entries(member.now.log, member.now.term, match))
 
 
-def facts_received(message: Message, reader: Member, tree: Tree) -> Iterator[Fact]:
-    """The facts in a message that arrives."""
+def facts_received(message: Message, receiver: Member, tree: Tree) -> Iterator[Fact]:
+    """Yield the facts that a received message implies."""
     if message.type is MessageType.MsgVote:
         yield spec.vote_requested, (message.from_, message.term, tree.asked_with(message))
     elif message.type is MessageType.MsgApp:
-        yield from ((spec.append_sent, (each,)) for each in [append_in(message, reader.now.log)] if each is not None)
-    elif message.type is not MessageType.MsgAppResp or (reader.leads and reader.now.term == message.term):
-        yield from facts_of_response(message, reader.now.log)
+        append = append_in(message, receiver.now.log)
+        if append is not None:
+            yield spec.append_sent, (append,)
+    elif message.type is not MessageType.MsgAppResp or (receiver.leads and receiver.now.term == message.term):
+        yield from facts_of_response(message, receiver.now.log)
 
 
 def facts_sent(message: Message, log: Log) -> Iterator[Fact]:
-    """The facts in a message that is sent, given its sender's log."""
+    """Yield the facts that a sent message claims, given its sender's log."""
     if message.type is MessageType.MsgVote:
         yield spec.vote_requested, (message.from_, message.term, entry_of(log, message.index, message.log_term))
     elif message.type is MessageType.MsgApp:
@@ -364,7 +376,7 @@ def facts_sent(message: Message, log: Log) -> Iterator[Fact]:
 
 
 def facts_of_response(message: Message, log: Log) -> Iterator[Fact]:
-    """The facts in a response. An acknowledgement contains no terms of entries; they come from this log."""
+    """Yield the facts in a response. An acknowledgement has no terms of entries, so they are taken from `log`."""
     if message.reject:
         return
     if message.type is MessageType.MsgVoteResp:
@@ -400,11 +412,16 @@ class Course:
     appends: list[Message] = field(init=False)  # not sent yet
 
     def __post_init__(self) -> None:
-        self.now, self.applied, self.stored = self.before.now, self.before.applied, self.before.stored
+        self.now = self.before.now
+        self.applied = self.before.applied
+        self.stored = self.before.stored
         self.own_match = self.before.match(self.step.id)
-        self.to_hand_over = list(self.after.in_hand[len(self.before.in_hand) - self.ends_write :])
-        self.promises = [each for each in self.step.sends if each.type in PROMISES and not each.reject]
-        self.appends = [each for each in self.step.sends if each.type is MessageType.MsgApp]
+        still_pending = len(self.before.in_hand)
+        if self.ends_write:
+            still_pending -= 1
+        self.to_hand_over = list(self.after.in_hand[still_pending:])
+        self.promises = [message for message in self.step.sends if message.type in PROMISES and not message.reject]
+        self.appends = [message for message in self.step.sends if message.type is MessageType.MsgApp]
 
     def run(self) -> None:
         """Derive all actions."""
@@ -437,7 +454,7 @@ class Course:
         return self.after.leads or (self.before.leads and self.before.now.term == self.after.now.term)
 
     def log_of(self, message: Message) -> Log:
-        """The sender's log at the time that a sent message refers to."""
+        """Return the sender's log at the time that a sent message refers to."""
         if self.ends_write and message.type in PROMISES:
             return self.before.in_hand[0].log
         return self.after.now.log if message.term == self.after.now.term else self.before.now.log
@@ -468,12 +485,12 @@ class Course:
             self.stored = self.now
         if self.now in self.to_hand_over:
             self._do("hand_over", t=self.now.term, z=self.now.log, x=committed_in(self.now))
-            self.to_hand_over = [each for each in self.to_hand_over if each != self.now]
+            self.to_hand_over = [image for image in self.to_hand_over if image != self.now]
 
     def _keep_promises(self, image: Image) -> None:
-        """Send the messages of the image's term, which is written now."""
-        of_its_term = [each for each in self.promises if each.term == image.term]
-        self.promises = [each for each in self.promises if each.term != image.term]
+        """Send the messages that have waited for this image to be written, which are those of its term."""
+        of_its_term = [held for held in self.promises if held.term == image.term]
+        self.promises = [held for held in self.promises if held.term != image.term]
         for message in of_its_term:
             if message.type is MessageType.MsgVote:
                 self._do("request_votes", t=message.term, z=image.log)
@@ -491,14 +508,14 @@ class Course:
     def _enter_term(self) -> None:
         after = self.after.now
         message = self.step.message
-        told = message is not None and message.term == after.term
+        has_received_term = message is not None and message.term == after.term
         if after.term == self.now.term:
             return
         if after.vote == self.step.id and self._is_to_campaign():
             own = {"z": self.now.log, "d": self._applied_log, "x": committed_in(self.now)}
             self._do("campaign", t=self.now.term, t2=after.term, **own)
             self.now = self.now._replace(term=after.term, vote=after.vote)
-        elif told:
+        elif has_received_term:
             self._do("update_term", t=self.now.term, t2=after.term)
             self.now = self.now._replace(term=after.term, vote=NO_ID)
 
@@ -530,8 +547,8 @@ class Course:
         return (self.stored.term, self.stored.vote) == (self.now.term, self.step.id)
 
     def _step_down(self) -> None:
-        acted = self.before.candidate or self.before.leads
-        if acted and self.before.now.term == self.now.term and self.after.role is StateType.StateFollower:
+        was_candidate_or_leader = self.before.candidate or self.before.leads
+        if was_candidate_or_leader and self.before.now.term == self.now.term and self.after.role is StateType.StateFollower:
             self._do("step_down", t=self.now.term)
 
     # ---- followers
@@ -565,16 +582,18 @@ class Course:
         self._send_appends(self.appends)
 
     def _take_round(self) -> bool:
-        at = self.now, self.applied
+        """Propose, write, commit and apply as far as the current configuration allows. Return whether anything changed."""
+        start = self.now, self.applied
         for entry in self.after.now.log[len(self.now.log) :]:
             if is_change(entry) and version(self._applied_log) != version(self.now.log):
                 break
             self._propose(entry)
         self._write()
         self._acknowledge_own()
-        self._commit(max(filter(self._may_commit, range(self.now.commit + 1, self.after.now.commit + 1)), default=0))
+        committable = filter(self._may_commit, range(self.now.commit + 1, self.after.now.commit + 1))
+        self._commit(max(committable, default=0))
         self._apply(self._next_configuration())
-        return at != (self.now, self.applied)
+        return start != (self.now, self.applied)
 
     def _propose(self, entry: Entry) -> None:
         before = self.now.log
@@ -594,15 +613,15 @@ class Course:
     def _acknowledge_own(self) -> None:
         """A leader also counts the acknowledgements of its own writes."""
         entries = own_entries(self.now.log, self.now.term, self.after.match(self.step.id))
-        self._acknowledge(each for each in entries if len(each) - 1 > self.own_match)
-        self.own_match = max([self.own_match, *(len(each) - 1 for each in entries)])
+        self._acknowledge(entry for entry in entries if len(entry) - 1 > self.own_match)
+        self.own_match = max([self.own_match, *(len(entry) - 1 for entry in entries)])
 
     def _may_commit(self, index: int) -> bool:
         of_own_term = index < len(self.now.log) and self.now.log[index].term == self.now.term
         return of_own_term and self.tree.configurations[self._applied_log].is_quorum(self._who_has(index))
 
     def _who_has(self, index: int) -> frozenset[int]:
-        """The members whose acknowledgements up to this index have reached the leader."""
+        """Return the members whose acknowledgements up to this index have reached the leader."""
         message = self.step.message
         known = [*self.before.matches, *self.after.matches, (self.step.id, self.own_match)]
         if (
@@ -617,25 +636,25 @@ class Course:
     def _commit(self, index: int) -> None:
         if index <= self.now.commit:
             return
-        self._send_appends([each for each in self.appends if each.commit == self.now.commit])
+        self._send_appends([append for append in self.appends if append.commit == self.now.commit])
         known = {"z": self.now.log, "x": committed_in(self.now), "d": self._applied_log}
         self._do("advance_commit", t=self.now.term, **known, e=self.now.log[: index + 1], q=self._who_has(index))
         self.now = self.now._replace(commit=index)
 
     def _next_configuration(self) -> int:
-        """The index up to which the member applies entries before its configuration changes."""
+        """Return the index up to which the member applies entries before its configuration changes."""
         last = min(self.now.commit, self.after.applied)
         return next((index for index in range(self.applied + 1, last + 1) if is_change(self.now.log[index])), last)
 
     def _send_appends(self, messages: Sequence[Message]) -> None:
         """Send appends that contain the present commit index, before it advances."""
-        self.appends = [each for each in self.appends if each not in messages]
-        for append in dict.fromkeys(append_in(each, self.now.log) for each in messages):
+        self.appends = [message for message in self.appends if message not in messages]
+        for append in dict.fromkeys(append_in(message, self.now.log) for message in messages):
             self._do("send_append", t=self.now.term, m=append, z=self.now.log, x=committed_in(self.now))
 
 
 def committed_in(image: Image) -> Log:
-    """The log up to the last entry that the image knows to be committed."""
+    """Return the log up to the last entry that the image knows to be committed."""
     return image.log[: image.commit + 1]
 
 
@@ -643,24 +662,23 @@ def committed_in(image: Image) -> Log:
 
 
 def leaves_out(model: Model) -> list[str]:
-    """Why a model cannot be checked; empty if it can."""
+    """Return the features of a model that this mapping does not cover."""
     setup = getattr(model.system, "setup", None)
     if not isinstance(setup, Setup):
         return ["other systems than raft"]
-    alone = setup.members == 1
-    return [
-        *[name for name in BEYOND if getattr(setup, name)],
-        *(["apply_while_writing and several members"] if setup.apply_while_writing and not alone else []),
-    ]
+    unsupported = [name for name in BEYOND if getattr(setup, name)]
+    if setup.apply_while_writing and setup.members != 1:
+        unsupported.append("apply_while_writing and several members")
+    return unsupported
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """The steps of members that run before and after the step. Panics violate a property; stopped members take no steps."""
+    """Translate the steps of running members. A panic violates a property of its own, and a stopped member takes no steps."""
     setup = getattr(model.system, "setup")  # noqa: B009 - a system need not have one
     first, prepared = beginning(setup)
-    led = of_running(prepared)
+    preparation = of_running(prepared)
     steps = of_running(taken)
-    states = [*first, *(state for step in map(step_of, [*led, *steps]) for state in (step.before, step.after))]
+    states = [*first, *(state for step in map(step_of, [*preparation, *steps]) for state in (step.before, step.after))]
     images = {image for state in states for image in images_of(state)}
     tree = Tree.of(setup.conf_state, {image.log for image in images})
     common = world(setup, tree, max(image.term for image in images))
@@ -669,18 +687,18 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
         common,
         [First(seen.known, seen.knowledge) for seen in map(mapped.seen, first)],
         steps,
-        lambda each: mapped.abstract(step_of(each)),
-        led,
+        lambda transition: mapped.abstract(step_of(transition)),
+        preparation,
     )
 
 
 def world(setup: Setup, tree: Tree, last_term: int) -> World:
-    """The universes, relations and functions shared by all these states and steps."""
+    """Build the universes and the constant relations and functions that all states and steps share."""
     logs = tree.logs
     configs = list(dict.fromkeys(tree.configurations.values()))
-    quorums = [frozenset(each) for size in range(1, setup.members + 1) for each in combinations(setup.ids, size)]
+    quorums = [frozenset(ids) for size in range(1, setup.members + 1) for ids in combinations(setup.ids, size)]
     voters = list(dict.fromkeys(half for config in configs for half in config))
-    places = [each for each in tree.places.values() if isinstance(each, Place)]
+    places = [place for place in tree.places.values() if isinstance(place, Place)]
     return World(
         universes={
             spec.Node: setup.ids,
@@ -693,7 +711,7 @@ def world(setup: Setup, tree: Tree, last_term: int) -> World:
             spec.Version: range(max(map(version, logs)) + 2),
         },
         rigid={
-            spec.member: {(each, quorum) for quorum in quorums for each in quorum},
+            spec.member: {(member, quorum) for quorum in quorums for member in quorum},
             spec.majority: {(quorum, half) for quorum, half in product(quorums, voters) if is_majority(quorum, half)},
             spec.one_apart: {(one, other) for one, other in product(voters, voters) if len(one ^ other) == 1},
             spec.joint: {(config,) for config in configs if config.outgoing},
@@ -704,8 +722,8 @@ def world(setup: Setup, tree: Tree, last_term: int) -> World:
             spec.entry_0.symbol: {(): EMPTY},
             spec.incoming: {(config,): config.incoming for config in configs},
             spec.outgoing: {(config,): config.outgoing for config in configs},
-            spec.term: {(log,): log[-1].term for log in logs} | {(each,): each.term for each in places},
-            spec.index: {(log,): len(log) - 1 for log in logs} | {(each,): each.index for each in places},
+            spec.term: {(log,): log[-1].term for log in logs} | {(place,): place.term for place in places},
+            spec.index: {(log,): len(log) - 1 for log in logs} | {(place,): place.index for place in places},
             spec.version: {(log,): version(log) for log in logs},
             spec.config: {(log,): config for log, config in tree.configurations.items()},
         },

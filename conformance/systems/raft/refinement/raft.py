@@ -1,8 +1,15 @@
-"""Maps Raft's local states, messages and steps to models/raft.py.
+"""The refinement mapping from the Raft model to the specification of elections and replication, models/raft.py.
 
-The view of a member contains its term, log and commit index, and, for its own term, its vote and whether it is leader. Earlier
-terms, compacted entries and other members are open. Nothing has happened in later terms: that is an invariant. This map requires
-synchronous writes.
+With it, `kubeproof explore` checks that each step of impl/raft is a sequence of actions of the proven specification. Steps are
+checked for one member at a time, from three ingredients:
+
+- `known_of` maps the member's state: its term, log and commit index, and for its own term its vote and whether it is leader.
+  Earlier terms, compacted entries and other members stay unknown. An invariant says that nothing has happened in later terms.
+- `knowledge` and `facts` say what a state or message implies about others, such as a granted vote. A step may assume this of
+  its inputs, and must justify it for its outputs.
+- `calls` lists the actions that the step should correspond to. One-letter keys are their parameter names in the specification.
+
+This mapping requires synchronous writes and a fixed membership. `membership` covers the other cases.
 """
 
 from __future__ import annotations
@@ -41,7 +48,7 @@ FUTURE = frozenset({MessageType.MsgPreVote, MessageType.MsgPreVoteResp})
 """Messages that may carry a term in which no member has campaigned."""
 
 BEYOND = ("changes", "slow_writes", "slow_answers", "apply_while_writing")
-"""Features of a setup that this map does not cover (docs/specifications/raft.md)."""
+"""The options of a setup that this mapping does not cover (docs/specifications/raft.md)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,12 +70,12 @@ class Step:
         return self.cause if isinstance(self.cause, Message) else None
 
     def happens(self, name: str) -> bool:
-        """Whether the cause is the event with this name."""
+        """Return whether the cause is the event with this name."""
         return isinstance(self.cause, Event) and self.cause.name == name
 
 
 def leaves_out(model: Model) -> list[str]:
-    """Why a model cannot be checked; empty if it can."""
+    """Return the features of a model that this mapping does not cover."""
     setup = getattr(model.system, "setup", None)
     if not isinstance(setup, Setup):
         return ["other systems than raft"]
@@ -76,29 +83,29 @@ def leaves_out(model: Model) -> list[str]:
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """The steps of members that run before and after the step. Panics violate a property; stopped members take no steps."""
+    """Translate the steps of running members. A panic violates a property of its own, and a stopped member takes no steps."""
     setup = getattr(model.system, "setup")  # noqa: B009 - a system need not have one
     first, prepared = beginning(setup)
-    led = of_running(prepared)
+    preparation = of_running(prepared)
     steps = of_running(taken)
-    common = world(setup, first, map(step_of, [*led, *steps]))
+    common = world(setup, first, map(step_of, [*preparation, *steps]))
     mapped = Map(common)
     return Reading(
         common,
         [First(mapped.known(state), mapped.knowledge(state)) for state in first],
         steps,
-        lambda each: mapped.abstract(step_of(each)),
-        led,
+        lambda transition: mapped.abstract(step_of(transition)),
+        preparation,
     )
 
 
 def of_running(taken: Iterable[Transition]) -> list[Transition]:
     """Return the steps of members that run before and after them."""
-    return [each for each in taken if isinstance(each[1], Running) and isinstance(each[3].state, Running)]
+    return [transition for transition in taken if isinstance(transition[1], Running) and isinstance(transition[3].state, Running)]
 
 
 def step_of(taken: Transition) -> Step:
-    """The step of a member that runs before and after it."""
+    """Convert the explorer's transition of a running member into a `Step`."""
     _, state, cause, step = taken
     reached = step.state
     sends = step.sends
@@ -106,11 +113,11 @@ def step_of(taken: Transition) -> Step:
     assert isinstance(reached, Running)
     body = cause.body if isinstance(cause, system.Message) else cause
     assert isinstance(body, Event | Message | Ask)
-    return Step(state, body, reached, tuple([each.body for each in sends if isinstance(each.body, Message)]))
+    return Step(state, body, reached, tuple([sent.body for sent in sends if isinstance(sent.body, Message)]))
 
 
 def beginning(setup: Setup) -> tuple[list[Running], list[Transition]]:
-    """The members as they start from empty disks, and the steps from there to the first state of the search."""
+    """Return the members as they start from empty disks, and the steps from there to the first state of the search."""
     first = [state for state in before(setup).initial() if isinstance(state, Running)]
     states: list[system.Local] = list(before(setup).initial())
     taken: list[Transition] = []
@@ -122,12 +129,12 @@ def beginning(setup: Setup) -> tuple[list[Running], list[Transition]]:
 
 
 def world(setup: Setup, first: Iterable[Running], steps: Iterable[Step]) -> World:
-    """The universes, relations and functions shared by all these states and steps."""
+    """Build the universes and the constant relations and functions that all states and steps share."""
     states = [*first, *(state for step in steps for state in (step.before, step.after))]
     terms = max(state.term for state in states) + 2
     indexes = max(state.log[-1].index for state in states) + 2
     voters = setup.conf_state.voters
-    quorums = [frozenset(each) for each in combinations(voters, len(voters) // 2 + 1)]
+    quorums = [frozenset(ids) for ids in combinations(voters, len(voters) // 2 + 1)]
     payloads = {NOTHING, *(payload(entry) for state in states for entry in state.log)}
     return World(
         universes={
@@ -163,7 +170,7 @@ class Map:
         self._contents = Once(contents)
 
     def abstract(self, step: Step) -> Abstract:
-        """The step in terms of the specification."""
+        """Translate a step into the specification's terms."""
         arrived = () if step.message is None else (step.message,)
         elements, values = self._messages((*arrived, *step.sends))
         return Abstract(
@@ -177,22 +184,22 @@ class Map:
         )
 
     def _messages(self, messages: Iterable[Message]) -> tuple[dict[Any, Any], dict[Any, Any]]:
-        """Appends, heartbeats and snapshots are elements. These functions define their contents."""
+        """Return the appends, heartbeats and snapshots as elements by sort, and the function values that are their contents."""
         elements: dict[Sort, list[Message]] = {}
         values: dict[Function, dict[tuple[Any, ...], Any]] = {}
-        for each in messages:
-            if each.type in WITH_CONTENTS:
-                sort = WITH_CONTENTS[each.type]
-                one = self._element(each)
-                if one not in elements.setdefault(sort, []):
-                    elements[sort].append(one)
-                    for function, content in self._contents(one).items():
+        for message in messages:
+            if message.type in WITH_CONTENTS:
+                sort = WITH_CONTENTS[message.type]
+                mapped = self._element(message)
+                if mapped not in elements.setdefault(sort, []):
+                    elements[sort].append(mapped)
+                    for function, content in self._contents(mapped).items():
                         values.setdefault(function, {}).update(content)
         return elements, values
 
 
 def known_of(terms: Iterable[int], indexes: Sequence[int], state: Running) -> Known:
-    """The facts about a member."""
+    """Return the values of the specification's relations that a member's state determines."""
     known = Known()
     member = state.id
     log = state.log
@@ -200,11 +207,16 @@ def known_of(terms: Iterable[int], indexes: Sequence[int], state: Running) -> Kn
     known.close(spec.current, (member,), state.term)
     known.close(spec.left, (member,), *range(state.term))
     for term in terms:
-        if term >= state.term:
-            known.close(spec.voted, (member, term), *([vote] if term == state.term and vote != NO_ID else []))
+        if term == state.term and vote != NO_ID:
+            known.close(spec.voted, (member, term), vote)
+        elif term >= state.term:
+            known.close(spec.voted, (member, term))
         if (leads := was_elected(state, term)) is not None:
             known.set(spec.leader, (member, term), leads)
-    known.close(spec.compacted, (member,), *(range(log[0].index + 1) if log[0].index else ()))
+    if log[0].index:
+        known.close(spec.compacted, (member,), *range(log[0].index + 1))
+    else:
+        known.close(spec.compacted, (member,))
     for index in indexes[log[0].index :]:  # earlier entries are compacted
         _map_entry(known, state, index)
     known.close(spec.committed, (member,), *range(state.commit + 1))
@@ -214,13 +226,16 @@ def known_of(terms: Iterable[int], indexes: Sequence[int], state: Running) -> Kn
 
 def _map_entry(known: Known, state: Running, index: int) -> None:
     entry = entry_at(state.log, index)
-    known.close(spec.log, (state.id, index), *([] if entry is None else [entry.term]))
-    if entry is not None and (index == 0 or index > state.log[0].index):
+    if entry is None:
+        known.close(spec.log, (state.id, index))
+        return
+    known.close(spec.log, (state.id, index), entry.term)
+    if index == 0 or index > state.log[0].index:  # The last compacted entry keeps its term, but not its payload.
         known.assign(spec.value, (state.id, index), payload(entry))
 
 
 def contents(m: Message) -> dict[Function, dict[tuple[Any, ...], Any]]:
-    """The contents of a message that is an element."""
+    """Return the fields of an append, heartbeat or snapshot as values of the specification's functions."""
     if m.type is MessageType.MsgApp:
         return {
             spec.append_term: {(m,): m.term},
@@ -242,36 +257,36 @@ def contents(m: Message) -> dict[Function, dict[tuple[Any, ...], Any]]:
 
 
 def element(message: Message) -> Message:
-    """The element for a message. The specification ignores its sender, and the receiver of entries and snapshots."""
-    anybody = message.type in (MessageType.MsgApp, MessageType.MsgSnap)
-    return message._replace(from_=NO_ID, to=NO_ID if anybody else message.to)
+    """Return the element for a message. The specification ignores its sender, and the receiver of entries and snapshots."""
+    is_for_any_receiver = message.type in (MessageType.MsgApp, MessageType.MsgSnap)
+    return message._replace(from_=NO_ID, to=NO_ID if is_for_any_receiver else message.to)
 
 
 def covered(message: Message) -> Snapshot:
-    """The snapshot that a message carries."""
+    """Return the snapshot that a message carries."""
     assert message.snapshot is not None
     return message.snapshot
 
 
 def payload(entry: Entry) -> Payload:
-    """The value of an entry."""
+    """Return what the specification calls the value of an entry."""
     return entry.type, entry.data
 
 
 def entry_at(log: Sequence[Entry], index: int) -> Entry | None:
-    """The entry of a log at an index."""
+    """Return the entry at an index, or None if the log does not have it."""
     at = index - log[0].index
     return log[at] if 0 <= at < len(log) else None
 
 
 def term_at(log: Sequence[Entry], index: int) -> int | None:
-    """The term of the entry at an index."""
+    """Return the term of the entry at an index, or None if the log does not have it."""
     entry = entry_at(log, index)
     return None if entry is None else entry.term
 
 
 def was_elected(state: Running, term: int) -> bool | None:
-    """Whether the member was elected in this term. Unknown (None) for earlier terms, and for a follower's own term."""
+    """Return whether the member was elected in this term. That is unknown (None) for earlier terms and a follower's own."""
     if term > state.term:
         return False
     if term < state.term:
@@ -283,10 +298,10 @@ def was_elected(state: Running, term: int) -> bool | None:
 
 
 def knowledge(state: Running) -> Iterator[Fact]:
-    """The facts that a member relies on: terms that have begun, and the votes and acknowledgements that it has counted.
+    """Yield the facts that a member relies on: terms that have started, and the votes and acknowledgements it has counted.
 
-    A member has acknowledged its entries of the present term and all before them, so it may acknowledge them again without a new
-    append.
+    A member has acknowledged its entries of the current term and all before them, so it may acknowledge them again without a
+    new append.
     """
     if state.term:
         yield spec.begun, (state.term,)
@@ -304,7 +319,7 @@ def knowledge(state: Running) -> Iterator[Fact]:
 
 
 def facts(message: Message) -> Iterator[Fact]:
-    """The facts in a message."""
+    """Yield the facts that a message implies."""
     kind = message.type
     sender = message.from_
     term = message.term
@@ -326,16 +341,16 @@ def facts(message: Message) -> Iterator[Fact]:
         yield from _agreed(message)
 
 
-def _agreed(answer: Message) -> Iterator[Fact]:
-    kind = answer.type
-    sender = answer.from_
-    term = answer.term
+def _agreed(response: Message) -> Iterator[Fact]:
+    kind = response.type
+    sender = response.from_
+    term = response.term
     if kind is MessageType.MsgVoteResp:
-        yield spec.vote_granted, (sender, term, answer.to)
+        yield spec.vote_granted, (sender, term, response.to)
     elif kind is MessageType.MsgPreVoteResp:
-        yield from ((spec.pre_vote_granted, (sender, earlier, answer.to)) for earlier in range(term + 1))
+        yield from ((spec.pre_vote_granted, (sender, earlier, response.to)) for earlier in range(term + 1))
     elif kind is MessageType.MsgAppResp:
-        yield from _acknowledged(sender, term, answer.index)
+        yield from _acknowledged(sender, term, response.index)
 
 
 def _acknowledged(member: int, term: int, last: int) -> Iterator[Fact]:
@@ -346,7 +361,7 @@ def _acknowledged(member: int, term: int, last: int) -> Iterator[Fact]:
 
 
 def calls(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Call]:
-    """The actions that a step may refine, in order."""
+    """Yield the specification's actions that a step should correspond to, in order."""
     for name, arguments in (
         *_enters_term(step, quorums),
         *_grants(step),
@@ -359,6 +374,7 @@ def calls(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Call]:
 
 
 Proposal = tuple[str, dict[str, Any]]
+"""An action of the specification that a step should correspond to: its name and its arguments."""
 
 
 def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
@@ -393,27 +409,34 @@ def _campaigns(step: Step, own: dict[str, Any], quorums: Sequence[frozenset[int]
 
 
 def _votes(step: Step) -> set[int]:
-    """The members that have voted for this one, including the vote that arrives."""
+    """Return the members that have voted for this one, including the vote that arrives."""
     counted = {voter for voter, granted in step.before.node.raft.tracker.votes if granted}
     return counted if step.message is None or step.message.reject else counted | {step.message.from_}
 
 
 def quorum_among(members: set[int], quorums: Sequence[frozenset[int]]) -> frozenset[int]:
-    """A quorum among these members; if there is none, any quorum."""
+    """Return a quorum among these members. If there is none, return any quorum, so that the action's guard fails."""
     return next((quorum for quorum in quorums if quorum <= members), quorums[0])
 
 
 def _grants(step: Step) -> Iterator[Proposal]:
     request = step.message
-    (j, v) = (step.before.log[-1].index, step.before.log[-1].term)
+    last = step.before.log[-1]
     if request is None:
         return
-    asked = {"c": request.from_, "i": request.index, "u": request.log_term, "t": step.after.term, "j": j, "v": v}
-    for answer in step.sends:
-        if answer.type is MessageType.MsgVoteResp and not answer.reject:
-            yield "grant_vote", asked
-        elif answer.type is MessageType.MsgPreVoteResp and not answer.reject:
-            yield "grant_pre_vote", asked | {"t2": answer.term}
+    arguments = {
+        "c": request.from_,
+        "i": request.index,
+        "u": request.log_term,
+        "t": step.after.term,
+        "j": last.index,
+        "v": last.term,
+    }
+    for response in step.sends:
+        if response.type is MessageType.MsgVoteResp and not response.reject:
+            yield "grant_vote", arguments
+        elif response.type is MessageType.MsgPreVoteResp and not response.reject:
+            yield "grant_pre_vote", arguments | {"t2": response.term}
 
 
 def _is_elected(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
@@ -443,7 +466,7 @@ def _proposes(step: Step) -> Iterator[Proposal]:
 
 
 def _takes_append(before: Running, message: Message) -> Proposal:
-    missing = [each.index for each in message.entries if term_at(before.log, each.index) != each.term]
+    missing = [entry.index for entry in message.entries if term_at(before.log, entry.index) != entry.term]
     if message.index < before.commit:
         return "acknowledge_committed", {"m": element(message), "i": before.commit}
     if not missing:
@@ -460,14 +483,14 @@ def _takes_snapshot(step: Step, message: Message) -> Proposal:
 
 
 def _own_match(state: Running, term: int) -> int:
-    """The index up to which the member, as leader of this term, counts its own entries as acknowledged."""
+    """Return the index up to which the member, as leader of this term, counts its own entries as acknowledged."""
     leads = state.leads and state.term == term
     return dict(state.node.raft.tracker.progress)[state.id].match if leads else 0
 
 
 def _is_accepted(step: Step, message: Message) -> bool:
     return message.term == step.after.term and any(
-        answer.type is MessageType.MsgAppResp and not answer.reject for answer in step.sends
+        response.type is MessageType.MsgAppResp and not response.reject for response in step.sends
     )
 
 
@@ -482,8 +505,11 @@ def _commits(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal
     elif commit <= step.before.commit:
         return
     elif after.leads:
-        have = {member for member, progress in after.node.raft.tracker.progress if progress.match >= commit}
-        yield "advance_commit", {"t": after.term, "i": commit, "u": term_at(after.log, commit), "q": quorum_among(have, quorums)}
+        holders = {member for member, progress in after.node.raft.tracker.progress if progress.match >= commit}
+        yield (
+            "advance_commit",
+            {"t": after.term, "i": commit, "u": term_at(after.log, commit), "q": quorum_among(holders, quorums)},
+        )
     elif message is not None and message.type is MessageType.MsgApp:
         yield "learn_commit", {"m": element(message), "i": commit}
     elif message is not None and message.type is MessageType.MsgHeartbeat:

@@ -1,8 +1,12 @@
-"""Maps the local states, messages and steps of Raft and of the client to models/reads.py.
+"""The refinement mapping from the Raft model to models/reads.py, the specification of linearizable reads by ReadIndex.
 
-The view of a member contains its term and commit index and, for its own term, whether it is leader and the numbers that it has
-assigned to reads. The view of the client contains the reads that it has sent. Earlier terms and other members are open. Nothing
-has happened in later terms.
+In that protocol a leader numbers each read, sends the number with its heartbeats, and confirms the read once a quorum has
+echoed it. With this mapping, `kubeproof explore` checks that each step of impl/raft follows the proven specification. It has
+the same structure as the mapping in `raft`. As in the specification, `r` is a read and `x` is its number.
+
+A member is mapped to its term and commit index and, for its own term, whether it is leader and the numbers that it has
+assigned. The client is mapped to the reads that it has sent. Earlier terms and other members stay unknown, and nothing has
+happened in later terms.
 """
 
 from __future__ import annotations
@@ -30,7 +34,7 @@ from kubeproof.models.logic.formulas import Sort
 from kubeproof.models.raft import Index, Node, Quorum, Term
 
 BEYOND = ("changes", "slow_writes", "slow_answers", "apply_while_writing")
-"""Features of a setup that this map does not cover (docs/specifications/reads.md)."""
+"""The options of a setup that this mapping does not cover (docs/specifications/reads.md)."""
 
 NO_CLOCKS = "read_by_lease is not possible: its guard lease_holds is not known to hold, as explored members have no clocks"
 
@@ -38,6 +42,7 @@ HEARTBEAT = MessageType.MsgHeartbeat
 HEARTBEAT_ANSWER = MessageType.MsgHeartbeatResp
 
 Proposal = tuple[str, dict[str, Any]]
+"""An action of the specification that a step should correspond to: its name and its arguments."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,16 +57,16 @@ class Step:
     @property
     def messages(self) -> list[Message]:
         """The messages to other members."""
-        return [each for each in self.sends if isinstance(each, Message)]
+        return [sent for sent in self.sends if isinstance(sent, Message)]
 
     @property
     def leads_on(self) -> bool:
-        """Whether the member leads the same term before and after the step."""
+        """Whether the member is leader of the same term before and after the step."""
         return self.before.leads and self.after.leads and self.before.term == self.after.term
 
 
 def leaves_out(model: Model) -> list[str]:
-    """Why a model cannot be checked; empty if it can."""
+    """Return the features of a model that this mapping does not cover."""
     setup = getattr(model.system, "setup", None)
     if not isinstance(setup, Setup):
         return ["other systems than raft"]
@@ -69,10 +74,10 @@ def leaves_out(model: Model) -> list[str]:
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """The steps of the client, and of members that run before and after the step. A contradicted client violates a property."""
+    """Translate the steps of the client and of running members. A contradicted client violates a property of its own."""
     setup = getattr(model.system, "setup")  # noqa: B009 - a system need not have one
     first, prepared = beginning(setup)
-    steps = [each for each in taken if _is_covered(each)]
+    steps = [transition for transition in taken if _is_covered(transition)]
     common = world(setup, first, [*prepared, *steps])
     mapped = Map(common.universes, setup)
     return Reading(
@@ -89,13 +94,13 @@ def _is_covered(taken: Transition) -> bool:
 
 
 def world(setup: Setup, first: Iterable[Running], steps: Sequence[Transition]) -> World:
-    """The universes, relations and functions shared by all these states and steps."""
+    """Build the universes and the constant relations and functions that all states and steps share."""
     states = [*first, *(state for _, before, _, step in steps for state in (before, step.state))]
     members = [state for state in states if isinstance(state, Running)]
-    sent = [each.body for *_, step in steps for each in step.sends]
-    numbers = [last_number(state) for state in members] + [number(each) for each in sent if isinstance(each, Message)]
+    sent = [message.body for *_, step in steps for message in step.sends]
+    numbers = [last_number(state) for state in members] + [number(body) for body in sent if isinstance(body, Message)]
     voters = setup.conf_state.voters
-    quorums = [frozenset(each) for each in combinations(voters, len(voters) // 2 + 1)]
+    quorums = [frozenset(ids) for ids in combinations(voters, len(voters) // 2 + 1)]
     return World(
         universes={
             Node: setup.ids,
@@ -114,39 +119,39 @@ def world(setup: Setup, first: Iterable[Running], steps: Sequence[Transition]) -
 
 
 def number(message: Message) -> int:
-    """The number in a heartbeat or its response; 0 if there is none."""
+    """Return the read number in a heartbeat or its response, or 0 if there is none."""
     return int.from_bytes(message.context, "little") if message.type in (HEARTBEAT, HEARTBEAT_ANSWER) else 0
 
 
 def numbered(state: Running) -> dict[int, PendingRead]:
-    """The pending reads of a leader by their numbers."""
+    """Return the pending reads of a leader by their numbers."""
     reads = state.node.raft.read_only
-    return {reads.confirmed + place: each for place, each in enumerate(reads.pending, start=1)}
+    return {reads.confirmed + position: pending for position, pending in enumerate(reads.pending, start=1)}
 
 
 def last_number(state: Running) -> int:
-    """The last number that a leader has assigned; 0 if there is none."""
+    """Return the last number that a leader has assigned, or 0."""
     reads = state.node.raft.read_only
     return reads.confirmed + len(reads.pending)
 
 
 def followers_of(state: Running, x: int) -> set[int]:
-    """The members that have acknowledged the leader since this number was assigned."""
+    """Return the members that have acknowledged the leader since this number was assigned."""
     return {voter for voter, acked in state.node.raft.read_only.acks if isinstance(acked, int) and acked >= x}
 
 
 def read_of(message: Message) -> int:
-    """The read in a MsgReadIndex or its response."""
+    """Return the id of the read in a MsgReadIndex or its response."""
     return int(message.entries[0].data)
 
 
 def waiting(state: Running) -> list[int]:
-    """The reads that wait until their leader has committed an entry of its own term."""
+    """Return the reads that wait until their leader has committed an entry of its own term."""
     return [read_of(message) for message in state.node.raft.pending_read_index_messages]
 
 
 def answer(state: ReadState) -> tuple[int, int]:
-    """The read and its read index."""
+    """Return the id of a confirmed read, and its read index."""
     return int(state.request_ctx), state.index
 
 
@@ -154,7 +159,7 @@ def answer(state: ReadState) -> tuple[int, int]:
 
 
 def knowledge(state: object) -> Iterator[Fact]:
-    """The facts that a member relies on: votes, responses to heartbeats, and messages about reads."""
+    """Yield the facts that a member relies on: votes, responses to heartbeats, and messages about reads."""
     if not isinstance(state, Running):
         return
     if state.role is StateType.StateCandidate:
@@ -162,23 +167,23 @@ def knowledge(state: object) -> Iterator[Fact]:
             yield from _left(voter, state.term)
     for r in waiting(state):
         yield spec.asked, (r,)
-    for each in state.reads:
-        yield spec.answered, answer(each)
+    for confirmed in state.reads:
+        yield spec.answered, answer(confirmed)
     if state.leads:
         yield from _knowledge_of_leader(state)
 
 
 def _knowledge_of_leader(state: Running) -> Iterator[Fact]:
-    for x, each in numbered(state).items():
-        yield spec.asked, (read_of(each.request),)
-        yield spec.pending, (state.id, state.term, x, read_of(each.request), each.index)
+    for x, pending in numbered(state).items():
+        yield spec.asked, (read_of(pending.request),)
+        yield spec.pending, (state.id, state.term, x, read_of(pending.request), pending.index)
     for voter, acked in state.node.raft.read_only.acks:
         if isinstance(acked, int):
             yield from _acked(voter, state.term, acked)
 
 
 def facts(message: object) -> Iterator[Fact]:
-    """The facts in a message. If it carries a term, its sender has left all earlier terms."""
+    """Yield the facts that a message implies. If it carries a term, its sender has left all earlier terms."""
     if isinstance(message, Ask):
         yield spec.asked, (message.read,)
     elif isinstance(message, Served):
@@ -203,7 +208,7 @@ def _facts_of_read(message: Message) -> Iterator[Fact]:
 
 
 def told(message: Message) -> int:
-    """The commit index that a leader sends; -1 if there is none."""
+    """Return the commit index in a leader's message, or -1 if there is none."""
     if message.type is MessageType.MsgSnap and message.snapshot is not None:
         return message.snapshot.index
     return message.commit if message.type in (MessageType.MsgApp, HEARTBEAT) else -1
@@ -218,12 +223,12 @@ def _acked(member: int, term: int, last: int) -> Iterator[Fact]:
 
 
 def votes(state: Running) -> set[int]:
-    """The members that have voted for a candidate."""
+    """Return the members that have voted for a candidate."""
     return {voter for voter, granted in state.node.raft.tracker.votes if granted}
 
 
 def first_own(state: Running) -> int:
-    """The index of the first entry of a leader's own term."""
+    """Return the index of the first entry of a leader's own term."""
     return next((entry.index for entry in state.log if entry.term == state.term), state.log[-1].index + 1)
 
 
@@ -242,11 +247,11 @@ class Map:
         self._facts: Once[object, Facts] = Once(lambda message: frozenset(facts(message)))
 
     def abstract(self, taken: Transition) -> Abstract:
-        """The step in terms of the specification. Raises NotAllowed if it relies on a lease."""
+        """Translate a step into the specification's terms. Raises NotAllowed if it relies on a lease."""
         _, before, cause, step = taken
         after = step.state
         body = cause.body if isinstance(cause, system.Message) else cause
-        sent = tuple(each.body for each in step.sends)
+        sent = tuple(message.body for message in step.sends)
         given = self.knowledge(before) | self._facts(body)
         claims = self.knowledge(after).union(*map(self._facts, sent))
         return Abstract(self.known(before), given, tuple(self._calls(before, body, after, sent)), self.known(after), claims)
@@ -263,7 +268,7 @@ class Map:
 
 
 def known_of(universes: Mapping[Sort, Sequence[Any]], state: object) -> Known:
-    """The facts about a component."""
+    """Return the values of the specification's relations that the state of a member or the client determines."""
     if isinstance(state, Running):
         return _known_of_member(state, universes)
     assert isinstance(state, Client)
@@ -283,7 +288,8 @@ def _known_of_member(state: Running, universes: Mapping[Sort, Sequence[Any]]) ->
     for term in universes[Term]:
         if (leads := was_elected(state, term)) is not None:
             known.set(spec.leader, (member, term), leads)
-            known.close(spec.numbered, (member, term), *range(1, last_number(state) + 1 if leads else 1))
+            last = last_number(state) if leads else 0
+            known.close(spec.numbered, (member, term), *range(1, last + 1))
     return known
 
 
@@ -291,7 +297,7 @@ def _known_of_member(state: Running, universes: Mapping[Sort, Sequence[Any]]) ->
 
 
 def proposals(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Iterator[Proposal]:
-    """The actions that a step may refine, in order."""
+    """Yield the specification's actions that a step should correspond to, in order."""
     if isinstance(step.cause, Event) and step.cause.name == RESTART:
         yield "restart", {"i": step.after.commit}
         return
@@ -299,9 +305,9 @@ def proposals(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> It
     yield from _commits(step)
     yield from _numbers(step)
     yield from _sends(step)
-    answers = list(_answers(step, quorums, setup))
-    yield from answers
-    yield from _serves(step, [*_told(step), *((about["r"], about["i"]) for _, about in answers)])
+    confirmations = list(_answers(step, quorums, setup))
+    yield from confirmations
+    yield from _serves(step, [*_told(step), *((arguments["r"], arguments["i"]) for _, arguments in confirmations)])
 
 
 def _enters_term(step: Step, quorums: Sequence[frozenset[int]]) -> Iterator[Proposal]:
@@ -321,26 +327,29 @@ def _commits(step: Step) -> Iterator[Proposal]:
 
 def _numbers(step: Step) -> Iterator[Proposal]:
     last = last_number(step.before) if step.leads_on else 0
-    for x, each in numbered(step.after).items():
+    for x, pending in numbered(step.after).items():
         if x > last:
-            yield "receive_read", {"r": read_of(each.request), "i": each.index, "x": x}
+            yield "receive_read", {"r": read_of(pending.request), "i": pending.index, "x": x}
 
 
 def _sends(step: Step) -> Iterator[Proposal]:
     if (commit := max(map(told, step.messages), default=-1)) >= 0:
         yield "tell_commit", {"i": commit}
-    for kind, x in dict.fromkeys((each.type, number(each)) for each in step.messages if number(each)):
+    for kind, x in dict.fromkeys((message.type, number(message)) for message in step.messages if number(message)):
         yield "send_heartbeat" if kind is HEARTBEAT else "receive_heartbeat", {"x": x}
 
 
 def _answers(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Iterator[Proposal]:
-    """The leader's responses to reads, sent at once or after a quorum has responded."""
-    for x, each in numbered(step.before).items():
+    """Yield the actions by which a leader confirms reads, immediately or after a quorum has responded."""
+    for x, pending in numbered(step.before).items():
         if step.leads_on and x not in numbered(step.after):
             q = quorum_among(followers_of(step.after, x), quorums)
-            yield "confirm_read", {"r": read_of(each.request), "i": each.index, "x": x, "q": q}
+            yield "confirm_read", {"r": read_of(pending.request), "i": pending.index, "x": x, "q": q}
     is_alone = len(quorums[0]) == 1
-    for r in _neither_numbered_nor_kept(step) if step.after.leads and (is_alone or setup.lease_based_reads) else ():
+    confirms_immediately = step.after.leads and (is_alone or setup.lease_based_reads)
+    if not confirms_immediately:
+        return
+    for r in _neither_numbered_nor_kept(step):
         if is_alone:
             yield "answer_alone", {"r": r, "i": step.after.commit, "q": quorums[0]}
         elif setup.terms == 1:  # no newer term can have a leader, however long ago the lease began
@@ -350,10 +359,7 @@ def _answers(step: Step, quorums: Sequence[frozenset[int]], setup: Setup) -> Ite
 
 
 def _neither_numbered_nor_kept(step: Step) -> list[int]:
-    """The reads that a leader answers without assigning a number.
-
-    Those kept until it commits an entry of its own are excluded.
-    """
+    """Return the reads that a leader confirms without a number: all that it does not postpone until its first commit."""
     kept = waiting(step.after)
     return [r for r in (*waiting(step.before), *_arrived(step.cause)) if r not in kept]
 
@@ -366,21 +372,21 @@ def _arrived(cause: object) -> Iterator[int]:
 
 
 def _told(step: Step) -> Iterator[tuple[int, int]]:
-    """The reads for which the member has a read index, with that index."""
+    """Yield the reads for which the member has a read index, with that index."""
     yield from map(answer, step.before.reads)
     if isinstance(step.cause, Message) and step.cause.type is MessageType.MsgReadIndexResp:
         yield read_of(step.cause), step.cause.index
 
 
-def _serves(step: Step, answers: Sequence[tuple[int, int]]) -> Iterator[Proposal]:
-    """Reads that are served.
+def _serves(step: Step, read_indexes: Sequence[tuple[int, int]]) -> Iterator[Proposal]:
+    """Yield an action for each read that is served.
 
-    If there are several read indexes the lowest is sufficient; without one, the served index is not justified.
+    If a read has several read indexes, the lowest is sufficient. Without any, the served index is not justified.
     """
-    for each in step.sends:
-        if isinstance(each, Served):
-            needs = min((index for r, index in answers if r == each.read), default=each.index)
-            yield "serve_read", {"r": each.read, "i": needs, "j": each.index}
+    for sent in step.sends:
+        if isinstance(sent, Served):
+            read_index = min((index for r, index in read_indexes if r == sent.read), default=sent.index)
+            yield "serve_read", {"r": sent.read, "i": read_index, "j": sent.index}
 
 
 READS = RefinementMap(spec.reads, leaves_out, read)

@@ -1,4 +1,8 @@
-"""Simulated clusters, checked while they run.
+"""Deterministic simulation of Raft under random faults, for `kubeproof simulate`. The trace is checked as it is produced.
+
+`simulate` is the entry point. `options` and `plan` say what a run consists of, `recorder` and `recording` turn it into a checked
+trace, and `liveness` checks that the cluster recovers at the end. `registry` says how each documented bug is reproduced,
+and `demonstrate` does so, often by a script in `schedules/`. `remake` repeats the run that a trace's header describes.
 
 Three bugs are flaws of etcd-io/raft v3.7.0 itself. With the bug the reference behaves as the original; an option corrects it.
 

@@ -1,8 +1,8 @@
-"""Liveness after faults: a healed cluster must elect a leader, commit, and bring every member up to date, within bounded time.
+"""The last phase of a Raft simulation: checks that the cluster recovers within bounded time once all faults are healed.
 
-Raft guarantees progress only while a majority can communicate and election timeouts are longer than a broadcast (paper, section
-5.6). A healed world satisfies both, so a bound exists; it allows for repeated split votes and for logs that are sent entry by
-entry.
+It must elect a leader, commit a new entry, and bring every member up to date. Raft guarantees progress only while a majority
+can communicate and election timeouts are longer than a broadcast (paper, section 5.6). A healed cluster satisfies both. The
+bounds allow for repeated split votes, and for logs that are sent entry by entry.
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ def recovery_failure(cluster: Cluster, client: Client, pass_timeout: Callable[[]
     """
     committed = _new_commit(cluster, client, pass_timeout)
     if committed is None:
-        seen = "no member is leader" if cluster.leader() is None else "the leader does not commit its log"
-        return f"{COMMIT_WITHIN_TIMEOUTS} election timeouts after everything healed {seen}"
+        problem = "no member is leader" if cluster.leader() is None else "the leader does not commit its log"
+        return f"{COMMIT_WITHIN_TIMEOUTS} election timeouts after everything healed {problem}"
     for _ in range(SETTLED_WITHIN_TIMEOUTS):
         unsettled = _unsettled(cluster, committed)
         if unsettled is None:
@@ -37,9 +37,9 @@ def recovery_failure(cluster: Cluster, client: Client, pass_timeout: Callable[[]
 
 
 def _new_commit(cluster: Cluster, client: Client, pass_timeout: Callable[[], object]) -> int | None:
-    """The index of a new payload that a leader has committed in the term in which it appended the payload.
+    """Propose a payload, and return its index once the same leader has committed it in the same term, or None on timeout.
 
-    The payload is proposed only after the leader has committed its log: a quorum must suffice without new entries.
+    The payload is proposed only after the leader has committed its log, since a quorum must suffice without new entries.
     """
     proposed: tuple[Member, int, int] | None = None
     for _ in range(COMMIT_WITHIN_TIMEOUTS):
