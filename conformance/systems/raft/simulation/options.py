@@ -1,4 +1,8 @@
-"""The options of simulated clusters: read from text or drawn from a seed."""
+"""Chooses the `Settings` of a simulated Raft cluster, such as PreVote, message size limits and disk latency.
+
+They are either parsed from the `--option` arguments of `kubeproof simulate`, or drawn at random from the seed, so that a range
+of seeds covers many configurations.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ BOOLEANS = {"true": True, "false": False}
 
 
 def read_options(texts: Iterable[str]) -> dict[str, Any]:
-    """Settings from texts like `pre_vote`, `max_inflight_msgs=4` or `disk_ms=1-5`. Raises InvalidInput for anything else."""
+    """Parse settings like `pre_vote`, `max_inflight_msgs=4` or `disk_ms=1-5`. Raises InvalidInput for anything else."""
     return dict(_read_option(text) for text in texts)
 
 
@@ -29,8 +33,10 @@ def _read_option(text: str) -> tuple[str, Any]:
         raise InvalidInput("--option", None, f"unknown option {name!r} (known: {', '.join(DEFAULTS)})")
     default = DEFAULTS[name]
     if isinstance(default, bool):
-        if not equals or value in BOOLEANS:
-            return name, not equals or BOOLEANS[value]
+        if not equals:
+            return name, True
+        if value in BOOLEANS:
+            return name, BOOLEANS[value]
         raise InvalidInput("--option", None, f"{name}: expected true or false, got {value!r}")
     parts = value.split("-") if isinstance(default, tuple) else [value]
     if len(parts) > 2 or not all(part.isascii() and part.isdigit() and len(part) < 20 for part in parts):
@@ -43,16 +49,16 @@ def _read_option(text: str) -> tuple[str, Any]:
 
 
 def changed_options(given: DataclassInstance) -> dict[str, Any]:
-    """The fields that differ from their defaults, by name."""
+    """Return the fields that differ from their defaults, by name."""
     return {field.name: value for field in fields(given) if (value := getattr(given, field.name)) != field.default}
 
 
 def varied_settings(seed: int) -> Settings:
-    """Options of every kind, drawn from the seed.
+    """Draw random settings of every kind from the seed.
 
-    Asynchronous storage writes are combined with `vote_request_after_write`: the order of the original has a known flaw
-    (the bug vote_request_before_write), which is demonstrated separately. Reads are never lease-based: those are
-    linearizable only under a bound on clocks that varied worlds do not satisfy.
+    Asynchronous storage writes are combined with `vote_request_after_write`, since etcd's own order has a known flaw (the bug
+    vote_request_before_write), which is demonstrated separately. Reads are never lease-based: those are linearizable only under
+    a bound on clocks that these simulations do not satisfy.
     """
     stream = Stream(seed, "settings")
     asynchronous = stream.chance(0.35)

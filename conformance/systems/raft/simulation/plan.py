@@ -1,4 +1,8 @@
-"""The parameters of a simulated run. Equal plans produce equal Runs."""
+"""Builds and validates the `Plan` of a Raft simulation: its size, seed, faults, injected bugs and settings.
+
+The simulation is deterministic, so equal plans produce equal traces. A plan comes from the arguments of `kubeproof simulate`,
+or is drawn at random from a seed. It is also written to the trace's header, from which `kubeproof replay` rebuilds it.
+"""
 
 from __future__ import annotations
 
@@ -28,9 +32,11 @@ USUAL = Settings()
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """`events` limits the phase with faults. `client_ms` and `fault_ms` are the average intervals of client calls and of faults.
+    """Everything that determines one simulated run.
 
-    With `reads`, clients send linearizable reads. With `liveness`, all faults end after that phase and the cluster must recover.
+    `events` limits the phase with faults. `client_ms` and `fault_ms` are the average intervals of client calls and of faults.
+    With `reads`, clients send linearizable reads. With `liveness`, all faults end after that phase and the cluster must
+    recover.
     """
 
     nodes: int
@@ -45,7 +51,7 @@ class Plan:
     fault_ms: int = 60
 
     def options(self) -> dict[str, Any]:
-        """The options in the Run's header: size, seed, and everything that differs from the defaults."""
+        """Return the options for the trace's header: size, seed, and everything that differs from the defaults."""
         described = changed_options(self)
         return described | changed_options(described.pop("settings", USUAL))
 
@@ -60,7 +66,7 @@ def plan_of(
     options: Mapping[str, Any],
     liveness: bool,
 ) -> Plan:
-    """The plan for a user's arguments. Raises InvalidInput for an invalid one."""
+    """Build the plan for a user's arguments. Raises InvalidInput for an invalid one."""
     ordered_faults = _known("--faults", faults, ENVIRONMENT_FAULTS)
     ordered_bugs = _known("--bug", bugs, BUGS)
     settings = replace(Settings(), **{**needed_options(ordered_bugs), **options})
@@ -71,7 +77,7 @@ def plan_of(
 
 
 def plan_from(options: Mapping[str, Any]) -> Plan:
-    """The plan with these `options`. Raises InvalidInput for an invalid one."""
+    """Rebuild a plan from the options in a trace's header. Raises InvalidInput for an invalid one."""
     parts: dict[str, Any] = {"settings": {}}
     for name, value in options.items():
         if name in DEFAULTS:
@@ -90,13 +96,15 @@ def plan_from(options: Mapping[str, Any]) -> Plan:
 
 
 def _checked(plan: Plan) -> Plan:
-    """The plan, if all values are in range. Otherwise raises InvalidInput."""
+    """Return the plan if all values are in range, and otherwise raise InvalidInput."""
     times = (1, TIME_MAX)
     bounds = {"nodes": (1, NODES_MAX), "seed": (0, SEED_MAX), "events": (1, EVENTS_MAX), "client_ms": times, "fault_ms": times}
     for name, (least, most) in bounds.items():
         _require_range(name, getattr(plan, name), least, most)
     for name, value in asdict(plan.settings).items():
-        _require_range(name, value, int(name == "tick_ms"), TIME_MAX if name in TIMES else NO_LIMIT)
+        least = 1 if name == "tick_ms" else 0
+        most = TIME_MAX if name in TIMES else NO_LIMIT
+        _require_range(name, value, least, most)
     return plan
 
 
@@ -107,20 +115,20 @@ def _require_range(name: str, value: int | tuple[int, int], least: int, most: in
 
 
 def varied_plan(seed: int, events: int) -> Plan:
-    """Size, options and environment drawn from the seed, with each fault at a high probability, followed by a check of recovery.
+    """Draw the size, settings and faults from the seed. Each fault is likely, and the run ends with a check of recovery.
 
-    A cluster that starts with one voter gets no reads: a single voter serves them at once, which is a known flaw (the bug
+    A cluster that starts with one voter gets no reads: a single voter serves them immediately, which is a known flaw (the bug
     single_voter_reads_at_once).
     """
     stream = Stream(seed, "plan")
     nodes = stream.choose((1, 2, 3, 3, 3, 4, 5, 5, 7))
     faults = tuple(name for name in ENVIRONMENT_FAULTS if stream.chance(0.7))
     fault_ms = stream.choose((20, 60, 200))
-    return Plan(nodes, seed, events, faults, (), varied_settings(seed), nodes > 1, True, fault_ms=fault_ms)
+    return Plan(nodes, seed, events, faults, settings=varied_settings(seed), reads=nodes > 1, liveness=True, fault_ms=fault_ms)
 
 
 def _known(option: str, names: Collection[str], known: Iterable[str]) -> tuple[str, ...]:
-    """The names, in the order of the known ones."""
+    """Return the names in the order of `known`. Raises InvalidInput for an unknown one."""
     ordered = tuple(name for name in known if name in names)
     unknown = sorted(set(names) - set(ordered))
     if unknown:

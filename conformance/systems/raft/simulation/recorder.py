@@ -1,4 +1,9 @@
-"""Produces the Run of a simulated cluster: its events come from Raft's trace, the members and the network."""
+"""Converts what happens in a cluster of impl/raft into the events of a trace (`trace/raft_events.py`).
+
+`Recorder` is connected to Raft's trace hook, the members' applications and the network. The simulator passes its events to the
+checker, and the model uses it to write counterexamples. The checker thus sees only plain data, as it would from another
+implementation. Conversions of recurring values are cached, since they run for every event.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,9 @@
-"""Every bug that can be switched on: its cause, the property that it violates, and the schedule that shows it.
+"""The table of documented Raft bugs that can be injected, each with the property it violates and a script that reproduces it.
 
-The switches are in the code that they change: in the library (impl/raft/bugs.py) and in the application (impl/cluster/bugs.py).
-Flaws of the original are switched by options. docs/reference/bugs.md lists them all.
+The bugs test the checker itself: it must report each one, and nothing once the bug is off. A bug belongs to one of three
+layers. Those of the library are switches in impl/raft/bugs.py, and those of the application around it are in
+impl/cluster/bugs.py. Flaws of the original etcd-io/raft are always present, and an option fixes them. The scripts are in
+`schedules/`, and docs/reference/bugs.md lists all bugs.
 """
 
 from __future__ import annotations
@@ -44,7 +46,7 @@ class Bug:
 
 
 def switched_on(names: Iterable[str]) -> MemberBugs:
-    """The switches of these bugs, turned on."""
+    """Return the switches with these bugs turned on."""
     layers = {name: BUGS[name].layer for name in names}
     return MemberBugs(
         Bugs(**{name: True for name, layer in layers.items() if layer == "library"}),
@@ -53,7 +55,7 @@ def switched_on(names: Iterable[str]) -> MemberBugs:
 
 
 def needed_options(names: Iterable[str]) -> dict[str, Any]:
-    """The options that these bugs need to become visible."""
+    """Return the options that these bugs need to have any effect."""
     return {option: value for name in names for option, value in BUGS[name].options.items()}
 
 

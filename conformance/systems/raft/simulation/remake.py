@@ -1,4 +1,8 @@
-"""Reproduces a Run of the simulator from its header."""
+"""Runs a Raft simulation again from the header of the trace that it wrote, for `kubeproof replay`.
+
+The simulator is deterministic, so the header is enough. It has either the seed and options of a random run, or the name of a
+scripted schedule and the bug that it reproduces.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +19,9 @@ from kubeproof.conformance.systems.raft.simulation.simulate import run_into
 
 
 def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object] | None:
-    """A function that writes the Run with these options again. None if the simulator did not write it.
+    """Return a function that writes the trace with these header options again, or None if the simulator did not write it.
 
-    Raises InvalidInput if the Run cannot be reproduced.
+    Raises InvalidInput if the trace cannot be reproduced.
     """
     if "schedule" in options:
         return partial(_demonstrate, _scheduled(options))
@@ -25,7 +29,7 @@ def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object
 
 
 def _scheduled(options: Mapping[str, object]) -> Bug:
-    """The bug that the schedule demonstrates."""
+    """Return the bug that the header's schedule demonstrates."""
     known = {bug.steps.__name__: bug for bug in BUGS.values() if options.get("bugs") == [bug.name]}
     schedule = options["schedule"]
     if not isinstance(schedule, str) or schedule not in known:

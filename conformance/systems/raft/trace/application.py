@@ -1,4 +1,8 @@
-"""What applications do with what is committed: apply it in order, and answer reads that see all of it."""
+"""The rules of the Raft trace checker for the application on top of Raft.
+
+Its state machine must apply exactly the committed entries, in order. A linearizable read must not be served from a stale state,
+nor from one that the node has not reached. `checker` calls these functions for the events `apply` and `read_served`.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +23,7 @@ from kubeproof.conformance.systems.raft.trace.violation import Violation
 
 
 def apply_entry(cluster: Cluster, node: Node, entry: ApplyArgs) -> None:
-    """Committed entries, one after the other, each as it is in the log; a snapshot stands for those it covers."""
+    """Check that an applied entry is committed, is the next one after the last entry or snapshot, and matches the log."""
     index = entry.index
     if not index:
         raise Violation(STATE_MACHINE_SAFETY, node.id, "it applies an entry before the first", "args.index", "at least 1", index)
@@ -31,30 +35,33 @@ def apply_entry(cluster: Cluster, node: Node, entry: ApplyArgs) -> None:
     if own.last_change() == index and index not in node.applied_changes:
         reason = "it passes over a membership change that it should apply"
         expected = f"the change of entry {index} applied"
-        seen = f"that of entry {max(node.applied_changes)}"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "args.index", expected, seen)
+        got = f"that of entry {max(node.applied_changes)}"
+        raise Violation(CONFIG_CHANGE, node.id, reason, "args.index", expected, got)
     node.applied = index
     safety.note_applied(cluster, node, index)
 
 
 def answer_read(cluster: Cluster, node: Node, read: str, index: int) -> None:
-    """The answer is from a state as of `index`."""
-    asked = safety.take_read(cluster, read)
+    """Check a read that is served from the state as of `index`."""
+    request = safety.take_read(cluster, read)
     if node.applied is not None and index > max(node.applied, node.snapshot_index):
         reason = f"the read {read} is served from a state that the node does not have"
         expected = f"at most {max(node.applied, node.snapshot_index)}"
         guard = READ_IS_APPLIED if index > node.commit else None
         raise Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", expected, index, guard=guard)
-    if index < asked.least:
-        raise safety.stale_read(node, read, asked, index, _broken_by_answer(cluster, node, asked))
+    if index < request.least:
+        raise safety.stale_read(node, read, request, index, _broken_by_answer(cluster, node, request))
 
 
-def _broken_by_answer(cluster: Cluster, node: Node, asked: AskedRead) -> Guard | None:
-    """The guard that a premature response breaks: the leader has committed nothing in its own term, or is no leader."""
-    if asked.node != node.id:
+def _broken_by_answer(cluster: Cluster, node: Node, request: AskedRead) -> Guard | None:
+    """Return the specification's guard that a stale read breaks, if that is certain.
+
+    Either the node has no read index and is no leader, or it is a leader that has committed nothing in its own term.
+    """
+    if request.node != node.id:
         return None
-    if asked.leads != node.term or node.role != "StateLeader":
-        return None if asked.leads or cluster.may_know_read_index(asked) else READ_IS_ANSWERED
+    if request.leads != node.term or node.role != "StateLeader":
+        return None if request.leads or cluster.may_know_read_index(request) else READ_IS_ANSWERED
     if node.log.at(node.commit).last_term() in (None, node.term):
         return None
     return COMMITTED_IN_OWN_TERM_ALONE if node.voters == (node.id,) and not node.outgoing else COMMITTED_IN_OWN_TERM

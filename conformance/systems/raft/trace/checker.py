@@ -1,7 +1,10 @@
-"""The Raft checker: every event of a Run in turn, judged against what the events before allow.
+"""The main loop of the trace checker for etcd's Raft: checks each event against the state that the earlier events imply.
 
-It follows messages and states in the events alone and never calls an implementation. The work for an event does not grow with
-the trace or with the logs.
+`RaftChecker.take` looks up the event's handler in `_HANDLERS`. A handler typically compares the state that the event reports
+with the reconstructed one, and then applies a rule from `elections`, `replication`, `membership` or `messages`.
+
+The checker uses only the events and never calls an implementation, so the same code checks etcd-io/raft and the reference. The
+work for an event does not grow with the trace or with the logs.
 """
 
 from __future__ import annotations
@@ -37,20 +40,20 @@ class RaftChecker:
 
     @property
     def assumptions(self) -> int:
-        """The number of facts that the source has left out so far."""
+        """How often so far the trace has omitted something that had to be assumed."""
         return self._cluster.assumptions
 
     def judged(self) -> list[Property]:
-        """The properties that the events so far could have violated."""
+        """Return the properties that the events so far could have violated."""
         lacking = self.not_judged()
-        return [each for each in PROPERTIES if each.id not in lacking]
+        return [guarantee for guarantee in PROPERTIES if guarantee.id not in lacking]
 
     def not_judged(self) -> dict[str, str]:
-        """The other properties, each with what the trace lacks."""
+        """Return the ids of the other properties, each with what the trace lacks to check it."""
         return lacking_in(self._cluster, tells_panics=self._tells_panics)
 
     def take(self, line: int, event: events.Event) -> None:
-        """Judge the next event, which stands on `line`. Raises Violation or CannotBeJudged, and is of no more use then."""
+        """Check the next event, which is on `line`. After it raises Violation or CannotBeJudged, the checker is unusable."""
         self.events += 1
         cluster = self._cluster
         cluster.line = line
@@ -69,32 +72,33 @@ class RaftChecker:
                 cluster.has_restart |= event.actor in cluster.nodes
                 starts.start(cluster, event)
         except Violation as violation:
-            violation.line, violation.event = line, self.events
+            violation.line = line
+            violation.event = self.events
             self._review(violation)
             raise
 
 
 def not_started(actor: str) -> CannotBeJudged:
-    """The error for an event of a node that is not running."""
+    """Return the error for an event of a node that is not running."""
     return CannotBeJudged(
         f"actor: expected a start of node {actor} before this event; the trace must begin with the cluster's first start"
     )
 
 
 def _take_ambiguous(cluster: Cluster, node: Node, handler: Handler, event: events.Event) -> None:
-    """Every possible state of the node takes the event; those that cannot are out."""
+    """Apply an event to every state that the node may have after a restart, and keep those that allow it."""
     survivors: list[Node] = []
-    first: Violation | None = None
+    first_violation: Violation | None = None
     for possible in (node, *cluster.alternatives.pop(node.id)):
         try:
             handler(cluster, possible, event)
         except Violation as violation:
-            first = first or violation
+            first_violation = first_violation or violation
             continue
         if not any(possible.log == other.log and possible.commit == other.commit for other in survivors):
             survivors.append(possible)
-    if first is not None and not survivors:
-        raise first
+    if first_violation is not None and not survivors:
+        raise first_violation
     cluster.nodes[node.id] = survivors[0]
     if len(survivors) > 1:
         cluster.alternatives[node.id] = survivors[1:]
@@ -104,7 +108,7 @@ def _take_ambiguous(cluster: Cluster, node: Node, handler: Handler, event: event
 
 
 def _become_follower(cluster: Cluster, node: Node, event: events.BecomeFollower) -> None:
-    """It may be the effect of a leader's message that is at hand, and takes effect before the rest of it."""
+    """Check that a node becomes follower. If a leader's message has caused that, the message takes effect afterwards."""
     if node.starting:
         starts.load_stored_state(cluster, node, event.state)
         return
@@ -230,7 +234,7 @@ def _panic(_cluster: Cluster, node: Node, event: events.Panic) -> None:
     raise safety.panic(node, event.args.reason)
 
 
-# By the type of the event. A start has no node yet; what the network does is not judged.
+# By the type of the event. A start has no node yet, and the network's events are not checked.
 _HANDLERS: Mapping[type, Handler] = {
     events.Send: _send,
     events.Receive: _receive,

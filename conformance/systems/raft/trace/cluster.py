@@ -1,4 +1,9 @@
-"""What is known of a cluster that follows etcd's rules: its nodes, and what they have sent."""
+"""The state that the trace checker for etcd's Raft keeps about the whole cluster.
+
+`Ledger` has the history that every Raft checker needs: leaders, votes and the committed log. `Cluster` adds each node's
+reconstructed state and the messages that were sent, so that a received message can be matched with its origin. Every rule of
+the checker reads and updates this one object.
+"""
 
 from __future__ import annotations
 
@@ -30,10 +35,10 @@ class Cluster(Ledger):
         # What has happened at all, which tells the properties that could have been violated.
         self.has_campaign = self.has_delivery = self.has_restart = self.has_proposed_change = False
 
-    def may_know_read_index(self, asked: AskedRead) -> bool:
-        """Whether the node has become leader since the request, or a leader has sent it an index."""
-        leads = any(reign.leader == asked.node and reign.line > asked.line for reign in self.reigns.values())
-        return leads or any(
-            kind == "MsgReadIndexResp" and to == asked.node and line > asked.line
+    def may_know_read_index(self, request: AskedRead) -> bool:
+        """Return whether the node has become leader since the read request, or a leader has sent it a read index."""
+        was_elected = any(reign.leader == request.node and reign.line > request.line for reign in self.reigns.values())
+        return was_elected or any(
+            kind == "MsgReadIndexResp" and to == request.node and line > request.line
             for (kind, _, to), (line, _) in self.last_sent.items()
         )

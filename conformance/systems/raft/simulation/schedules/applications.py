@@ -1,4 +1,8 @@
-"""Schedules for the bugs of applications (impl/cluster/bugs.py)."""
+"""Scripts that reproduce the bugs of applications that embed Raft (impl/cluster/bugs.py), such as not storing the vote.
+
+Each function drives a simulated cluster, message by message, to the point where a bug has its effect. It asserts nothing, since
+the trace checker must find the violation. ../registry.py says which bug each one is for.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Schedules about votes and about who may campaign."""
+"""Scripts that reproduce Raft bugs in elections and quorums, such as voting twice or campaigning with a stale membership.
+
+Each function drives a simulated cluster, message by message, to the point where a bug has its effect. It asserts nothing, since
+the trace checker must find the violation. ../registry.py says which bug each one is for.
+"""
 
 from __future__ import annotations
 

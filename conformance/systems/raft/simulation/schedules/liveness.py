@@ -1,6 +1,8 @@
-"""Schedules after which a healed cluster must recover; some bugs prevent that forever.
+"""Scripts that reproduce Raft's liveness bugs, after which a cluster never elects a leader, commits or catches up again.
 
-Members that are crashed at the end stay down: a majority is up, and Raft guarantees progress to a majority.
+Each function drives a simulated cluster, message by message, into a difficult state. Then the network heals, and ../liveness.py
+checks that the cluster recovers. Members that are crashed at the end stay down, since Raft guarantees progress to a majority.
+../registry.py says which bug each script is for.
 """
 
 from __future__ import annotations
@@ -127,7 +129,7 @@ def leader_of_a_joint_membership_dies(script: Script) -> None:
     script.cluster.add(4).start()
     script.member(1).propose_conf_change(_replace(3, 4, ConfChangeTransition.ConfChangeTransitionJointImplicit))
     while script.network.held:
-        script.drop(where=lambda message: any(encode_conf_change(None) == (e.type, e.data) for e in message.entries))
+        script.drop(where=lambda message: any(encode_conf_change(None) == (entry.type, entry.data) for entry in message.entries))
         script.deliver()
     script.crash(1)
 
@@ -245,7 +247,7 @@ def removed_member_is_replaced(script: Script) -> None:
     script.elect(1, THREE)
     script.member(1).propose(b"a")
     script.deliver(to=3, type_=MessageType.MsgApp)
-    late = [held for held in script.network.held if held.sender == 3]
+    delayed = [held for held in script.network.held if held.sender == 3]
     script.network.held = [held for held in script.network.held if held.sender != 3]
     script.settle(1, 2)
     script.drop()
@@ -257,4 +259,4 @@ def removed_member_is_replaced(script: Script) -> None:
     script.cluster.add(new).start()
     script.member(1).propose_conf_change(ConfChange(ConfChangeType.ConfChangeAddNode, new))
     script.settle(1, 2)
-    script.network.held = [*late, *script.network.held]
+    script.network.held = [*delayed, *script.network.held]

@@ -1,4 +1,8 @@
-"""Schedules about reads: who serves them, and what was committed before they were sent."""
+"""Scripts that reproduce Raft's stale-read bugs, in which a new or deposed leader serves a read that misses a committed entry.
+
+Each function drives a simulated cluster, message by message, to the point where a bug has its effect. It asserts nothing, since
+the trace checker must find the violation. ../registry.py says which bug each one is for.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +39,7 @@ def old_leader_gets_late_acknowledgements(script: Script) -> None:
     script.member(4).read(b"r1")
     script.deliver(to=1, type_=MessageType.MsgReadIndex)
     script.deliver(type_=MessageType.MsgHeartbeat)
-    late = [held for held in script.network.held if held.sender in (4, 5)]
+    delayed = [held for held in script.network.held if held.sender in (4, 5)]
     script.network.held = [held for held in script.network.held if held.sender not in (4, 5)]
     script.deliver(to=1, type_=MessageType.MsgHeartbeatResp)
     script.drop()
@@ -47,7 +51,7 @@ def old_leader_gets_late_acknowledgements(script: Script) -> None:
     script.member(4).read_again(b"r1")
     script.deliver(to=1, type_=MessageType.MsgReadIndex)
     script.drop()
-    script.network.held += late
+    script.network.held += delayed
     script.deliver(to=1)
 
 

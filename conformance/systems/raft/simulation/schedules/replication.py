@@ -1,4 +1,8 @@
-"""Schedules about appending, truncating and committing entries."""
+"""Scripts that reproduce Raft bugs in appending, truncating and committing entries, such as figure 8 of the Raft paper.
+
+Each function drives a simulated cluster, message by message, to the point where a bug has its effect. It asserts nothing, since
+the trace checker must find the violation. ../registry.py says which bug each one is for.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Schedules about the content and the time of writes."""
+"""Scripts that reproduce Raft bugs that depend on what is on disk, such as a crash before a vote is written.
+
+Each function drives a simulated cluster, message by message and write by write, to the point where a bug has its effect. It
+asserts nothing, since the trace checker must find the violation. ../registry.py says which bug each one is for.
+"""
 
 from __future__ import annotations
 
@@ -45,8 +49,8 @@ def old_write_is_confirmed_late(script: Script) -> None:
     """
     script.cluster.bootstrap(FIVE)
     script.elect(1, FIVE)
-    late = script.member(3)
-    late.settings = replace(late.settings, answer_ms=(1, 1))
+    slow_member = script.member(3)
+    slow_member.settings = replace(slow_member.settings, answer_ms=(1, 1))
     script.member(1).propose(b"a")
     script.deliver(to=3, type_=MessageType.MsgApp)
     script.drop()
