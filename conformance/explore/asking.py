@@ -1,7 +1,11 @@
-"""Computes local steps, in worker processes when they take long.
+"""A process pool that calls the explored system to compute local steps.
+
+The search needs the reaction of a component to each event or message only once (local_steps.py), but running the system's
+Python code for that can dominate its time. `Askers` measures these calls. It forks child processes when they are slow, and
+stops the children again if that has saved no time.
 
 Steps are pure, so any process may compute them. Children are forked, because a system need not be picklable; only local states,
-messages and steps are (`Channel`). Children exit when their pipe is closed, even if this process is killed.
+messages and steps must be (`Channel`). Children exit when their pipe is closed, even if this process is killed.
 """
 
 from __future__ import annotations
@@ -23,19 +27,20 @@ from kubeproof.conformance.run.children import exit_with_parent
 from kubeproof.conformance.run.internal_errors import keep_traceback
 
 AT_ONCE = 32
-"""The maximum number of queries that a process is given at once."""
+"""The maximum number of queries in one batch."""
 GIVEN_S = 0.001
-"""About the time that these take: long enough to be worth sending, short enough for all to finish together."""
+"""The time that a batch should take: long enough to be worth sending, short enough for all processes to finish together."""
 GIVEN = 2
-"""So many times that many are given to a process, which need not wait then for the next ones."""
+"""The number of batches queued at each child, so that it does not idle while the next one is sent."""
 SHARED_S = 0.005
-"""Queries that take less time are answered here."""
+"""Queries that take less time than this in total are computed in this process."""
 FORKED_S = 0.03
-"""Processes are started when such queries have taken this long, six times what it costs to start one."""
+"""Children are forked when work that could be shared has taken this long, six times the cost of starting one."""
 RECENT = 1 << 14
 """The number of objects that a process recognizes by identity. They are kept in memory meanwhile."""
-TRIED, GAIN_MIN = 2000, 1.1
-"""Processes are ended if they have not saved time after so many queries: a small step takes longer to send than to compute."""
+TRIED = 2000
+SPEEDUP_MIN = 1.1
+"""Children are stopped if they gain less after `TRIED` queries: a small step takes longer to send than to compute."""
 
 
 class Query(NamedTuple):
@@ -47,7 +52,11 @@ class Query(NamedTuple):
 
 
 class Answer(NamedTuple):
-    """For a message, the step `taken`. Otherwise the steps of the component's own events, and of its parts of joint events."""
+    """The result of a query.
+
+    For a message it has the step `taken`. Otherwise it has the steps of the component's `own` events, and of its `parts` of
+    joint events.
+    """
 
     taken: Step | None = None
     own: tuple[tuple[Event, Step | None], ...] = ()
@@ -55,11 +64,11 @@ class Answer(NamedTuple):
 
 
 Parts = Sequence[tuple[int, Event]]
-"""Components with their events in joint events."""
+"""The parts of all joint events, as pairs of a component and its event."""
 
 
 class Askers:
-    """This process and its children. A context manager that ends the children."""
+    """The pool, which consists of this process and its children. As a context manager it stops the children on exit."""
 
     def __init__(self, model: Model, parts: Parts, processes: int) -> None:
         self._system = model.system
@@ -82,76 +91,79 @@ class Askers:
         self._children = []
 
     def ask(self, queries: Sequence[Query]) -> list[Answer]:
-        """The answers, in the order of the queries. Exceptions of the system are raised here."""
-        answers: list[Answer] = []
-        while left := queries[len(answers) :]:
-            expected_s = len(left) * self._spent_s / max(1, self._answered)
-            if self._wanted and len(left) > 1 and expected_s >= SHARED_S:
+        """Return the results in the order of the queries. Exceptions of the system are raised in this process."""
+        results: list[Answer] = []
+        while remaining := queries[len(results) :]:
+            expected_s = len(remaining) * self._spent_s / max(1, self._answered)
+            if self._wanted and len(remaining) > 1 and expected_s >= SHARED_S:
                 if self._children or self._long_s + expected_s >= FORKED_S:
-                    return answers + self._by_all(left)
-                self._long_s += expected_s * min(1.0, AT_ONCE / len(left))
-            answers += self._here(left[:AT_ONCE])
-        return answers
+                    return results + self._by_all(remaining)
+                self._long_s += expected_s * min(1.0, AT_ONCE / len(remaining))
+            results += self._here(remaining[:AT_ONCE])
+        return results
 
     def _here(self, queries: Sequence[Query]) -> list[Answer]:
-        """Answer queries in this process alone, and measure the time."""
-        begun = time.perf_counter()
-        answers = [self._answer(query) for query in queries]
-        self._spent_s += time.perf_counter() - begun
+        """Compute results in this process alone, and measure the time."""
+        started = time.perf_counter()
+        results = [self._answer(query) for query in queries]
+        self._spent_s += time.perf_counter() - started
         self._answered += len(queries)
-        return answers
+        return results
 
     def _by_all(self, queries: Sequence[Query]) -> list[Answer]:
+        """Compute results in all processes, and stop the children if they turn out to be no gain."""
         if not self._children:
             self._fork()
-        at_once = int(GIVEN_S * self._answered / self._spent_s) if self._spent_s else AT_ONCE
+        batch_size = int(GIVEN_S * self._answered / self._spent_s) if self._spent_s else AT_ONCE
         try:
-            begun = time.perf_counter()
-            answers = self._share(queries, max(1, min(at_once, AT_ONCE)))
-            self._shared_s += time.perf_counter() - begun
+            started = time.perf_counter()
+            results = self._share(queries, max(1, min(batch_size, AT_ONCE)))
+            self._shared_s += time.perf_counter() - started
             self._shared += len(queries)
-            if self._shared >= TRIED and self._shared_s * GAIN_MIN > self._shared * self._spent_s / self._answered:
-                self._end()
-            return answers
+            if self._shared >= TRIED:
+                estimated_serial_s = self._shared * self._spent_s / self._answered
+                if self._shared_s * SPEEDUP_MIN > estimated_serial_s:
+                    self._end()
+            return results
         except (EOFError, ConnectionError):  # a child was killed, for example by the kernel for lack of memory
             self._end()
             return [self._answer(query) for query in queries]
         except BaseException:
-            self.__exit__()  # unread answers may be in the pipes
+            self.__exit__()  # Unread results may be in the pipes.
             raise
 
     def _end(self) -> None:
-        """Answer all further queries here."""
+        """Stop the children, and compute all further results in this process."""
         self.__exit__()
         self._wanted = 0
 
-    def _share(self, queries: Sequence[Query], at_once: int) -> list[Answer]:
-        """Give each process the next few queries as soon as it needs them, as another one may be waiting for a processor."""
-        answers: list[Answer] = [Answer()] * len(queries)
-        starts = iter(range(0, len(queries), at_once))
-        given: dict[Channel, deque[int]] = {child: deque() for child in self._children}
+    def _share(self, queries: Sequence[Query], batch_size: int) -> list[Answer]:
+        """Hand out batches on demand, not in equal shares, since one of the processes may be waiting for a processor."""
+        results: list[Answer] = [Answer()] * len(queries)
+        starts = iter(range(0, len(queries), batch_size))
+        in_flight: dict[Channel, deque[int]] = {child: deque() for child in self._children}
 
         def give(child: Channel) -> None:
-            for start in islice(starts, GIVEN - len(given[child])):
-                child.send([_query_with(query, child.name) for query in queries[start : start + at_once]])
-                given[child].append(start)
+            for start in islice(starts, GIVEN - len(in_flight[child])):
+                child.send([_query_with(query, child.name) for query in queries[start : start + batch_size]])
+                in_flight[child].append(start)
 
         def take(child: Channel) -> None:
-            start = given[child].popleft()
-            answers[start : start + at_once] = _received(child)
+            start = in_flight[child].popleft()
+            results[start : start + batch_size] = _received(child)
 
         for child in self._children:
             give(child)
         for start in starts:
-            answers[start : start + at_once] = map(self._answer, queries[start : start + at_once])
+            results[start : start + batch_size] = map(self._answer, queries[start : start + batch_size])
             for child in self._children:
-                while given[child] and child.poll():
+                while in_flight[child] and child.poll():
                     take(child)
                 give(child)
         for child in self._children:
-            while given[child]:
+            while in_flight[child]:
                 take(child)
-        return answers
+        return results
 
     def _answer(self, query: Query) -> Answer:
         """Call the system. A note on its exceptions names the component and the event."""
@@ -166,8 +178,8 @@ class Askers:
                 cause = event
                 own.append((event, system.step(component, state, event)))
             parts = []
-            for concerned, event in self._parts:
-                if concerned == component:
+            for participant, event in self._parts:
+                if participant == component:
                     cause = event
                     parts.append(system.step(component, state, event))
             return Answer(own=tuple(own), parts=tuple(parts))
@@ -188,7 +200,7 @@ class Askers:
             self._children.append(Channel(ours))
 
     def _serve(self, parent: Channel, others: Sequence[Channel]) -> None:
-        """The main loop of a child. It closes inherited pipe ends, so that every pipe is closed when the parent exits."""
+        """Run the main loop of a child. It closes inherited pipe ends, so that every pipe is closed when the parent exits."""
         exit_with_parent()
         for other in others:
             other.close()
@@ -197,16 +209,16 @@ class Askers:
         recent: dict[int, tuple[Hashable, int]] = {}  # by identity, which is much faster to compare than a large state
 
         def name(value: Hashable) -> int:
-            """The name of the first object with this value, so that it is sent once, or not at all if the parent has sent it."""
+            """Return the handle of the first equal object, so that a value is sent once, or never if it came from the parent."""
             if id(value) not in recent:
                 if len(recent) == RECENT:
                     recent.clear()
                 recent[id(value)] = value, parent.name(known.values[known.number(value)])
             return recent[id(value)][1]
 
-        def known_value(given: int) -> Any:
-            """The object that the parent has named, which is from now on the first one with its value if there was none."""
-            value = parent.value(given)
+        def known_value(handle: int) -> Any:
+            """Return the object for a handle of the parent's, and intern it."""
+            value = parent.value(handle)
             name(value)
             return value
 
@@ -216,34 +228,34 @@ class Askers:
             except (EOFError, KeyboardInterrupt):
                 return
             try:
-                answers: object = [_answer_with(answer, name) for answer in map(self._answer, queries)]
+                results: object = [_answer_with(result, name) for result in map(self._answer, queries)]
             except Exception as error:
-                answers = keep_traceback(error)
+                results = keep_traceback(error)
             try:
-                parent.send(answers)
+                parent.send(results)
             except BrokenPipeError:
                 return
 
 
 def _received(child: Channel) -> list[Answer]:
-    answers = child.receive()
-    if isinstance(answers, Exception):
-        raise answers
-    return [_answer_with(answer, child.value) for answer in answers]
+    results = child.receive()
+    if isinstance(results, Exception):
+        raise results
+    return [_answer_with(result, child.value) for result in results]
 
 
-def _query_with(query: Query, each: Callable[[Any], Any]) -> Query:
-    """A query with something else for its local state and its message."""
+def _query_with(query: Query, convert: Callable[[Any], Any]) -> Query:
+    """Apply `convert` to the local state and the message of a query, to turn objects into handles or back."""
     component, state, message = query
-    return Query(component, each(state), None if message is None else each(message))
+    return Query(component, convert(state), None if message is None else convert(message))
 
 
-def _answer_with(answer: Answer, each: Callable[[Any], Any]) -> Answer:
-    """An answer with something else for each local state and each message."""
+def _answer_with(result: Answer, convert: Callable[[Any], Any]) -> Answer:
+    """Apply `convert` to every local state and message of a result."""
 
     def of(step: Step | None) -> Step | None:
         if not isinstance(step, Step):
             return step
-        return Step(each(step.state), tuple([each(message) for message in step.sends]), step.labels, step.cuts, step.beyond)
+        return Step(convert(step.state), tuple([convert(message) for message in step.sends]), step.labels, step.cuts, step.beyond)
 
-    return Answer(of(answer.taken), tuple([(event, of(step)) for event, step in answer.own]), tuple(map(of, answer.parts)))
+    return Answer(of(result.taken), tuple([(event, of(step)) for event, step in result.own]), tuple(map(of, result.parts)))

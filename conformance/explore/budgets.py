@@ -1,4 +1,12 @@
-"""Remaining budgets as small integers."""
+"""A lookup table with which the compiled search keeps track of fault budgets.
+
+A *budget* limits how often a kind of event may happen on one path, as in `{"crashes": 2, "drops": 1}`. What remains of the
+budgets is part of each global state. Compiled code handles only integers, so every combination of remaining amounts gets an id:
+six in this example. Paying for an event is then one lookup, `after_cost[combination, cost]`.
+
+A *bound*, such as the maximum number of messages in flight, is treated as a cost that can never be paid. The search can
+therefore count the steps that bounds and budgets cut off in the same way. local_steps.py builds the table.
+"""
 
 from __future__ import annotations
 
@@ -15,11 +23,17 @@ NO_COST = 0
 
 
 class BudgetTable:
-    """All combinations of remaining budgets: `left[budget]`, with the initial one at `FIRST`.
+    """All combinations of remaining budgets. `left` has them by id, with the initial one at `FIRST`.
 
-    `after_cost[budget, cost]` is the combination after the cost is paid or, negated, the cost of a budget that is used up. Cost 0
-    is free. Then come the `bounds`, which can never be paid, the budgets in their order, and the `combined` costs of events that
-    take from several. `names` are those of the bounds and budgets. `words` represent the combinations in fingerprints.
+    `after_cost[budget, cost]` is the id of the combination after the cost is paid. If it cannot be paid, the entry is the
+    negated column of the bound or of the exhausted budget. The columns are:
+
+    - 0, which is free
+    - the `bounds`, which can never be paid
+    - the budgets, in their order
+    - the `combined` costs of events that take from several budgets
+
+    `names` are those of the bounds and budgets. `words` are the hash values of the combinations in fingerprints.
     """
 
     FIRST = 0
@@ -36,8 +50,13 @@ class BudgetTable:
         self.words: Words = np.array([budget_word(np.int64(number)) for number in numbers], np.uint64)
 
     def _after(self, budget: Budgets) -> list[int]:
-        rests = [*[None for _ in self.bounds], *[less(budget, place) for place in range(len(budget))]]
-        return [self._ids[budget], *(-cost if rest is None else self._id(rest) for cost, rest in enumerate(rests, 1))]
+        """Return the row of `after_cost` for one combination."""
+        remainders: list[Budgets | None] = [None for _ in self.bounds]
+        remainders += [less(budget, position) for position in range(len(budget))]
+        row = [self._ids[budget]]
+        for cost, remainder in enumerate(remainders, 1):
+            row.append(-cost if remainder is None else self._id(remainder))
+        return row
 
     def _id(self, budget: Budgets) -> int:
         if budget not in self._ids:
@@ -46,17 +65,17 @@ class BudgetTable:
         return self._ids[budget]
 
     def cost_of(self, name: str) -> int:
-        """The column of a budget; -1 if the model has none of that name."""
+        """Return the column of a budget, or -1 if the model has none of that name."""
         return self._budgets.get(name, -1)
 
     def bound_cost(self, event: str, bound: str) -> int:
-        """The column of a step that is beyond a bound. Raises ValueError if there is no such bound."""
+        """Return the column of a step that exceeds a bound. Raises ValueError if there is no such bound."""
         if bound not in self.bounds:
             raise unknown_bound(event, bound)
         return self.bounds.index(bound) + 1
 
     def event_cost(self, event: str, costs: Costs) -> int:
-        """The column of an event's cost. Raises ValueError if there is no such budget."""
+        """Return the column of an event's cost. Raises ValueError if there is no such budget."""
         names = budgets_of(costs)
         for name in names:
             if name not in self._budgets:
@@ -66,17 +85,18 @@ class BudgetTable:
         return self.cost_of(names[0]) if names else NO_COST
 
     def costs_with(self, names: Iterable[str]) -> list[int]:
-        """The columns of all costs that take from one of these budgets."""
+        """Return the columns of all costs that take from one of these budgets."""
         first = len(self.names) + 1
-        combined = [first + number for number, each in enumerate(self.combined) if not {*names}.isdisjoint(each)]
+        combined = [first + number for number, budgets in enumerate(self.combined) if not {*names}.isdisjoint(budgets)]
         return [self.cost_of(name) for name in names] + combined
 
     def restore(self, combined: Iterable[tuple[str, ...]]) -> None:
-        """Have these combined costs, in their order."""
+        """Recreate the columns of saved combined costs, in their original order."""
         for names in combined:
             self._combined_cost(names)
 
     def _combined_cost(self, names: tuple[str, ...]) -> int:
+        """Return the column that takes from all these budgets, and add it if it is new."""
         if names not in self.combined:
             self.combined.append(names)
             left = np.arange(len(self.left), dtype=np.int32)

@@ -1,4 +1,9 @@
-"""Exchanges objects with another process. Those that recur, as local states do, are sent once, and then named by a number."""
+"""A pipe between two processes that pickles a recurring object only once.
+
+The process pool of asking.py exchanges the same large local states again and again. So the sender replaces each by an integer
+handle (`name`), and the receiver looks the handle up (`value`). The object itself travels along with the first message that
+uses its handle.
+"""
 
 from __future__ import annotations
 
@@ -21,26 +26,26 @@ class Channel:
         self._names: dict[int, int] = {}  # by the identity of the objects in these lists
 
     def name(self, value: object) -> int:
-        """The number that stands for an object in what is sent from now on: negative if it came from the other end."""
-        known = self._names.get(id(value))
-        if known is None:
-            known = self._names[id(value)] = len(self._named)
+        """Return the handle of an object for use in outgoing messages. It is negative if the object came from the other end."""
+        handle = self._names.get(id(value))
+        if handle is None:
+            handle = self._names[id(value)] = len(self._named)
             self._named.append(value)
             self._unsent.append(value)
-        return known
+        return handle
 
-    def value(self, name: int) -> Any:
-        """The object that a received number stands for."""
-        return self._received[name] if name >= 0 else self._named[~name]
+    def value(self, handle: int) -> Any:
+        """Return the object that a received handle stands for."""
+        return self._received[handle] if handle >= 0 else self._named[~handle]
 
     def send(self, content: object) -> None:
-        """Send something, with the objects that it names. Raises BrokenPipeError if the other end is closed."""
+        """Send a message with the objects whose handles are new. Raises BrokenPipeError if the other end is closed."""
         unsent = self._unsent
         self._unsent = []
         self._connection.send_bytes(pickle.dumps((unsent, content), pickle.HIGHEST_PROTOCOL))
 
     def receive(self) -> Any:
-        """What was sent next. Raises EOFError if the other end is closed."""
+        """Wait for the next message and return it. Raises EOFError if the other end is closed."""
         new, content = pickle.loads(self._connection.recv_bytes())
         for value in new:
             self._names.setdefault(id(value), ~len(self._received))
@@ -48,7 +53,7 @@ class Channel:
         return content
 
     def poll(self) -> bool:
-        """Whether there is something to receive."""
+        """Return whether a message has arrived."""
         return bool(self._arrivals.poll(0))
 
     def close(self) -> None:

@@ -1,4 +1,8 @@
-"""Checkpoints of a search: its whole state, saved periodically after a level, so that it can continue even after a kill."""
+"""Checkpoints, with which a long exploration can resume after it was interrupted or killed.
+
+The whole state of the breadth-first search is saved periodically, between two levels. It is loaded only for the same scenario
+and the same version of kubeproof, since the saved ids and states mean nothing to other code. saving.py makes the write atomic.
+"""
 
 from __future__ import annotations
 
@@ -48,12 +52,12 @@ class Checkpoint:
 
     def _require_version(self) -> None:
         try:
-            is_ours = np.load(self._path / f"{VERSION}.npy", allow_pickle=False).tolist() == [self._version]
+            is_same_version = np.load(self._path / f"{VERSION}.npy", allow_pickle=False).tolist() == [self._version]
         except FileNotFoundError:  # earlier versions have written none
-            is_ours = False
+            is_same_version = False
         except (OSError, ValueError, EOFError) as error:
             raise InvalidInput(str(self._path), None, f"expected a whole state, but {error!r}; delete it") from error
-        if not is_ours:
+        if not is_same_version:
             problem = "expected a checkpoint of this version of kubeproof, got one of another version, whose states may differ"
             raise InvalidInput(str(self._path), None, f"{problem}; delete it, or resume it with that version")
 

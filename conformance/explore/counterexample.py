@@ -1,4 +1,9 @@
-"""Shortest counterexamples: a second search numbers the states and records the parent of each."""
+"""Finds a shortest counterexample after a search has reported a violation.
+
+To save memory, the normal search keeps only a hash of each visited state, so it cannot tell how the bad state was reached. This
+module repeats the search and records the parent of every state. The search is breadth-first, so the chain of parents is a
+shortest path.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +14,7 @@ from kubeproof.conformance.run.limits import Limits
 
 
 def shortest(model: Model, limits: Limits) -> tuple[Property, Way]:
-    """A property that does not hold, and a shortest path to a state that violates it; empty if the first state does."""
+    """Return a violated property, and a shortest path to a state that violates it. The path to the initial state is empty."""
     exploration = Exploration(model, limits, numbered=True)
     try:
         exploration.search()

@@ -1,7 +1,10 @@
-"""The code that the steps of a system may run: the files of its modules, and of all that they import.
+"""A static scan of imports that finds all source files which an explored system may run.
 
-Imports are found in the texts, those inside of functions, too; no module is imported or run for it. Where a text is not enough,
-more files are found than are needed: steps are kept for the next exploration, and an outdated one could hide a violation.
+Local steps are cached on disk for the next exploration (known_steps.py), and a stale step could hide a violation. So the cache
+key is a digest of these files (saving.py).
+
+Imports are found in the source text, including those inside functions; no module is imported or run for that. Where the text
+does not tell what is imported, the scan errs on the side of too many files.
 """
 
 from __future__ import annotations
@@ -29,8 +32,8 @@ _COMPUTES_NAMES = re.compile(r"(?:import_module|__import__|exec_module|run_modul
 
 
 def files_of(code: Iterable[Path]) -> list[Path]:
-    """The files on which steps of this code depend, sorted: modules, and the data beside those of kubeproof."""
-    places = _Places()
+    """Return the sorted files that this code depends on: modules, and the data files next to kubeproof's own modules."""
+    finder = _Places()
     found: set[Path] = set()
     waiting = [*code]
     while waiting:
@@ -41,7 +44,7 @@ def files_of(code: Iterable[Path]) -> list[Path]:
         if is_installed(path):
             continue
         text = path.read_text(encoding="utf-8", errors="replace")
-        waiting += places.imported(path, _NEVER_RUN.sub("", text) if "TYPE_CHECKING" in text else text)
+        waiting += finder.imported(path, _NEVER_RUN.sub("", text) if "TYPE_CHECKING" in text else text)
         if not path.is_relative_to(ENGINE) and _COMPUTES_NAMES.search(text):
             waiting += [module for folder in (path.parent, *EVERYTHING) for module in folder.rglob("*.py")]
     folders = {path.parent for path in found if path.is_relative_to(PACKAGE) and not is_installed(path)}
@@ -50,34 +53,39 @@ def files_of(code: Iterable[Path]) -> list[Path]:
 
 
 def is_installed(path: Path) -> bool:
-    """Whether a module belongs to another installed package, which changes only as a whole.
+    """Return whether a module belongs to another installed package, which changes only as a whole.
 
-    kubeproof may be installed itself, and a checkout may have the environment with its dependencies inside.
+    kubeproof may be installed itself, and a checkout may contain the virtual environment with its dependencies.
     """
-    place = path.relative_to(PACKAGE) if path.is_relative_to(PACKAGE) else path
-    return not {"site-packages", "dist-packages"}.isdisjoint(place.parts)
+    location = path.relative_to(PACKAGE) if path.is_relative_to(PACKAGE) else path
+    return not {"site-packages", "dist-packages"}.isdisjoint(location.parts)
 
 
 class _Places:
-    """Finds modules by name, as Python would. It remembers where it has looked."""
+    """Finds the files of modules by name, as Python would, and caches the results."""
 
     def __init__(self) -> None:
         self._tops: dict[str, tuple[list[Path], list[Path]]] = {}
         self._inside: dict[tuple[Path, str], tuple[list[Path], list[Path]]] = {}
 
     def imported(self, path: Path, text: str) -> Iterator[Path]:
-        """The modules that a text imports, with the packages that they are in."""
+        """Yield the files of the modules that a source text imports, and of their parent packages."""
         text = text.replace("\\\n", " ")
         for match in _IMPORT.finditer(text):
             line = text[text.rfind("\n", 0, match.start()) + 1 : match.start()]
             origin = found[1] if (found := _ORIGIN.search(line)) else ""
             package = origin.lstrip(".")
-            inside = [path.parents[len(origin) - len(package) - 1]] if package != origin else None
+            leading_dots = len(origin) - len(package)
+            relative_to = [path.parents[leading_dots - 1]] if leading_dots else None
             for name in filter(None, _NAME.findall(match[1])):
-                yield from self._files([*filter(None, package.split(".")), *name.split(".")], inside)
+                yield from self._files([*filter(None, package.split(".")), *name.split(".")], relative_to)
 
     def _files(self, parts: list[str], folders: list[Path] | None) -> Iterator[Path]:
-        """The files of a module and of its packages. The last parts may be names in a module. `folders`: of a relative import."""
+        """Yield the files of a module and of its packages.
+
+        The last `parts` may be names inside the module. `folders` is where a relative import starts, and None for an absolute
+        one.
+        """
         if folders is None:
             if new := moved_to(".".join(parts)):
                 parts = new.split(".")
@@ -97,7 +105,7 @@ class _Places:
 
 
 def _top(name: str) -> tuple[list[Path], list[Path]]:
-    """The file of a module that is in no package, and the folders with its modules. None of those of Python itself."""
+    """Return the file of a top-level module and the folders of its submodules. The standard library is ignored."""
     if name in sys.stdlib_module_names:
         return [], []
     try:
@@ -107,11 +115,11 @@ def _top(name: str) -> tuple[list[Path], list[Path]]:
     if spec is None:
         return [], []
     file = Path(spec.origin) if spec.has_location and spec.origin else None
-    return [file] if file else [], [Path(each) for each in spec.submodule_search_locations or ()]
+    return [file] if file else [], [Path(location) for location in spec.submodule_search_locations or ()]
 
 
 def _in_folder(folder: Path, name: str) -> tuple[list[Path], list[Path]]:
-    """The same for a module in a package."""
+    """Return the file of a module in a package's folder, and the folders of its submodules."""
     module = folder / f"{name}.py"
     package = folder / name
     if package.is_dir():

@@ -1,4 +1,11 @@
-"""The graph of a large model, which the compiled search has numbered. It lacks the moves that bounds have dropped."""
+"""Builds the state graph of a large model for liveness checks, from the arrays of the compiled search.
+
+refinement/ looks for fair runs that never reach a goal (fair_graph.py), and needs to know which local steps each edge consists
+of. The search records only the first one, so the others are looked up here, vectorized with numpy.
+
+Unlike state_graph.py, which does the same for small models in plain Python, this graph lacks the moves that a bound has cut
+off.
+"""
 
 from __future__ import annotations
 
@@ -29,11 +36,11 @@ from kubeproof.conformance.explore.system import Event, Local, Model
 from kubeproof.conformance.run.limits import Limits
 
 OWN = -1
-"""Stands for the message of a step that receives none."""
+"""The message id of a step that is caused by an event."""
 
 
 class _Taken(NamedTuple):
-    """One local step for each of some edges: the local state before it, the message that it receives, and its number."""
+    """Parallel arrays with one local step per edge: the ids of the local state before it, of its message, and of the step."""
 
     edges: Ints
     before: Ints
@@ -54,7 +61,7 @@ def number_states(model: Model, limits: Limits, earlier: Exploration | None) -> 
 
 
 class ExploredGraph(FairGraph):
-    """An edge of the search has only its first local step. The others are looked up again, for all edges at once."""
+    """The graph of a complete search with numbered states."""
 
     def __init__(self, search: Exploration) -> None:
         assert search.stored is not None
@@ -63,13 +70,18 @@ class ExploredGraph(FairGraph):
         self.rows = search.stored.rows[: search.statistics.distinct, : len(model.component_names)]
         source, target, via = search.edges
         taken = _Taken(*map(np.concatenate, zip(*self._follow_edges(), strict=True)))
-        numbers, first, which = _find_distinct(taken.steps)
-        self.uses = taken.edges, which
-        self.steps = [*map(search.steps.decode, numbers.tolist(), taken.before[first].tolist(), taken.messages[first].tolist())]
-        events = {number: self._classify(at) for at, number in enumerate(numbers.tolist()) if taken.messages[first[at]] == OWN}
-        kinds = Interned[Hashable]()
+        numbers, positions, step_indices = _find_distinct(taken.steps)
+        self.uses = taken.edges, step_indices
+        self.steps = [
+            *map(search.steps.decode, numbers.tolist(), taken.before[positions].tolist(), taken.messages[positions].tolist())
+        ]
+        event_classes: dict[int, Hashable] = {}
+        for index, number in enumerate(numbers.tolist()):
+            if taken.messages[positions[index]] == OWN:
+                event_classes[number] = self._classify(index)
+        class_numbers = Interned[Hashable]()
         moves, _, move_of_edge = _find_distinct(via)
-        classes = np.array([kinds.number(events.get(move, move)) for move in moves.tolist()], np.int32)
+        classes = np.array([class_numbers.number(event_classes.get(move, move)) for move in moves.tolist()], np.int32)
         faults = search.steps.budgets.costs_with([budget for budget in model.budgets if budget != model.time_budget])
         is_fault = np.isin(search.steps.costs(moves), faults)
         self.edges = Edges(source, target, classes[move_of_edge], is_fault[move_of_edge], np.zeros(len(via), np.bool_))
@@ -92,6 +104,7 @@ class ExploredGraph(FairGraph):
         system = self._search.model.system
         namesakes = [event for event in system.events(component, before) if event.name == cause.name]
         if len(namesakes) > 1:
+            # Of several events with this name, keep those that lead to the same state and send the same messages.
             steps = [system.step(component, before, event) for event in namesakes]
             namesakes = [event for event, other in zip(namesakes, steps, strict=True) if other and other[:2] == step[:2]]
         return component, self._search.model.classify(before, next(iter(namesakes), cause))
@@ -137,18 +150,18 @@ class ExploredGraph(FairGraph):
 def _list_calls(table: StepTable, edges: Ints, steps: Ints) -> Iterator[tuple[Ints, Ints]]:
     """Yield the edges whose step sends a first synchronous message with that message, then the same for the second, and so on."""
     counts = table.steps[steps, SENT_COUNT]
-    for place in range(counts.max(initial=0)):
-        sending = np.flatnonzero(counts > place)
-        messages = table.sends[table.steps[steps[sending], FIRST_SENT] + place]
+    for position in range(counts.max(initial=0)):
+        sending = np.flatnonzero(counts > position)
+        messages = table.sends[table.steps[steps[sending], FIRST_SENT] + position]
         is_call = table.synchronous[messages] != 0
         if is_call.any():
             yield edges[sending[is_call]], messages[is_call]
 
 
 def _find_distinct(values: Ints) -> tuple[Ints, Ints, Ints]:
-    """Return the distinct values, a place at which each is, and for each place which of them it has."""
+    """Return the distinct values, one position of each in `values`, and for each position the index of its distinct value."""
     distinct = np.unique(values)
-    which = np.searchsorted(distinct, values).astype(np.int32)
-    places = np.empty(len(distinct), np.int32)
-    places[which] = np.arange(len(values), dtype=np.int32)
-    return distinct, places, which
+    inverse = np.searchsorted(distinct, values).astype(np.int32)
+    positions = np.empty(len(distinct), np.int32)
+    positions[inverse] = np.arange(len(values), dtype=np.int32)
+    return distinct, positions, inverse

@@ -1,4 +1,12 @@
-"""Breadth-first exploration: visits every state of a model, level by level, and checks the properties in each."""
+"""The main loop of the model checker: a parallel breadth-first search that checks the properties in every state of a model.
+
+A *level* is the set of states at one depth, each stored as a *row* of integer ids. A level is expanded in rounds. In a round,
+worker threads compute successors in compiled code from the local steps that are cached so far, and set aside the rows that need
+an unknown one. Between rounds, the system's Python code computes the missing steps (learner.py), and the tables grow.
+
+Normally only a 64-bit hash of each visited state is kept, its *fingerprint*. Counterexamples and liveness need the whole graph,
+which a *numbered* search records. `kubeproof explore` starts the search in scenarios/explore.py.
+"""
 
 from __future__ import annotations
 
@@ -27,18 +35,21 @@ from kubeproof.conformance.explore.system import Model, Transition
 from kubeproof.conformance.explore.worker import FOUND_MAX, Report, Task, Worker
 from kubeproof.conformance.run.limits import LimitReached, Limits
 
-TASKS_MIN, TASKS_MAX = 4, 32
-"""The tasks for each worker in one round: more while no step is missing. Tables may grow between rounds."""
-PIECES_EACH, PIECE_MIN = 8, 1 << 11
-"""Several workers share a level in so many pieces each that they finish together, but none has fewer rows than PIECE_MIN."""
+TASKS_MIN = 4
+TASKS_MAX = 32
+"""The number of tasks per worker in one round doubles up to this while no step is missing. Tables may grow between rounds."""
+PIECES_EACH = 8
+"""A level is split into this many pieces per worker, so that all workers finish at about the same time."""
+PIECE_MIN = 1 << 11
+"""The smallest size, in rows, of the pieces into which a level is split."""
 
 
 @dataclass(slots=True)
 class Statistics:
-    """Counts of a search: states, successors and levels.
+    """The counters of a search: states, successors and levels.
 
-    `generated` counts successors within the bounds, `outside` those beyond, `ends` states without any successor. `dropped` has
-    the bounds and budgets that have dropped steps, with the number of these.
+    `generated` counts successors within the bounds, `outside` those beyond them, and `ends` the states without any successor.
+    `dropped` has the number of steps that each bound and budget has cut off.
     """
 
     distinct: int = 0
@@ -53,10 +64,12 @@ class Statistics:
 class Exploration:
     """A breadth-first search by `threads` workers.
 
-    `numbered`: a single worker keeps all rows in the order in which they were found, with the parent of each (`stored`) and
-    every edge (`edges`). Models with `recoverable` or `eventually` need this. `exact`: whole rows are compared, so that states
-    with the same fingerprint are distinguished; otherwise they count as one state. When all properties of recovery and
-    liveness hold, `applies` has whether the `when` of each is true in any state.
+    If it is `numbered`, a single worker keeps all rows in the order in which they were found, with the parent of each
+    (`stored`) and every edge (`edges`). Models with `recoverable` or `eventually` need this.
+
+    If it is `exact`, whole rows are compared. Otherwise two states with the same fingerprint count as one.
+
+    When all properties of recovery and liveness hold, `applies` tells for each whether its `when` is true in any state.
     """
 
     def __init__(
@@ -100,7 +113,7 @@ class Exploration:
 
     @property
     def witnessed(self) -> dict[str, int]:
-        """The depth at which each witness was seen."""
+        """The depth at which each `sometimes` or `observable` situation first occurred."""
         return self._properties.witnessed
 
     @property
@@ -116,11 +129,11 @@ class Exploration:
         return self._workers[0].ended
 
     def coverage(self) -> tuple[Counter[str], Counter[str]]:
-        """The number of times that each kind of event, and each label of a step, was taken."""
+        """Count how often each kind of event, and each label of a step, was taken."""
         return self.steps.coverage(self._taken())
 
     def taken_steps(self) -> Iterator[Transition]:
-        """Each local step that was taken at least once."""
+        """Yield each local step that was taken at least once."""
         return self.steps.taken_steps(self._taken())
 
     def _taken(self) -> Numbers:
@@ -134,15 +147,15 @@ class Exploration:
         return totals
 
     def _note_totals(self, totals: Numbers) -> None:
-        found = self.statistics
-        found.generated, found.outside, found.ends, *counts = totals.tolist()
-        found.dropped = {}
+        statistics = self.statistics
+        statistics.generated, statistics.outside, statistics.ends, *counts = totals.tolist()
+        statistics.dropped = {}
         for name, count in zip(self.steps.budgets.names, counts, strict=True):
             if count:
-                found.dropped[name] = found.dropped.get(name, 0) + count
+                statistics.dropped[name] = statistics.dropped.get(name, 0) + count
 
     def collision_probability(self) -> float:
-        """An upper bound for the probability that two states share a fingerprint; 0 if whole rows are compared."""
+        """Return an upper bound for the probability that two states share a fingerprint, or 0 if whole rows are compared."""
         return 0.0 if self._world.exact else self.statistics.distinct**2 / 2**65
 
     def run(self) -> None:
@@ -164,7 +177,7 @@ class Exploration:
         self._raise_broken()
 
     def export(self) -> Saved:
-        """The whole state of the search, between two levels."""
+        """Return the whole state of the search. Call this between two levels."""
         steps = self.steps.export()
         arrays = {f"steps{name}": array for name, array in steps.arrays.items()}
         arrays |= {**self._seen.table._asdict(), "numbers": self._seen.numbers, "taken": self._taken(), "totals": self._totals()}
@@ -183,14 +196,14 @@ class Exploration:
         self._properties.restore(values["witnessed"])
 
     def _begin(self) -> None:
-        room = self._frontier.room(0, 1)
-        row = room.rows[:1]
+        buffers = self._frontier.room(0, 1)
+        row = buffers.rows[:1]
         row[:] = -1
         for component, state in enumerate(self.model.system.initial()):
             row[0, component] = self.steps.local_id(component, state)
         row[0, self._components] = BudgetTable.FIRST
-        room.parents[0] = -1
-        room.reached[0] = 0
+        buffers.parents[0] = -1
+        buffers.reached[0] = 0
         note_first(self._world, self.steps.table(), row[0], self._seen.table, self._seen.numbers)
         self._frontier.keep(0, 1)
         self.statistics.distinct = 1
@@ -215,15 +228,15 @@ class Exploration:
         pieces = iter(self._frontier.pieces(size))
         every_row = np.arange(size, dtype=np.int32)
         waiting: deque[Task] = deque()
-        at_once = TASKS_MIN
+        tasks_per_worker = TASKS_MIN
         self.statistics.levels.append(0)
         while True:
-            more = islice(pieces, max(0, at_once * workers - len(waiting)))
+            more = islice(pieces, max(0, tasks_per_worker * workers - len(waiting)))
             waiting.extend(Task(piece, every_row[: len(piece.contents)]) for piece in more)
             if not waiting:
                 break
             is_complete = self._round(executor, waiting)
-            at_once = min(2 * at_once, TASKS_MAX) if is_complete else TASKS_MIN
+            tasks_per_worker = min(2 * tasks_per_worker, TASKS_MAX) if is_complete else TASKS_MIN
         if not self.statistics.levels[-1]:
             self.statistics.levels.pop()
             return False
@@ -231,18 +244,19 @@ class Exploration:
         return True
 
     def _round(self, executor: ThreadPoolExecutor, waiting: deque[Task]) -> bool:
-        """Let all workers expand tasks, and compute the steps that were missing. Returns whether there were none.
+        """Let all workers expand tasks, then compute the missing steps. Returns whether none was missing.
 
-        Unfinished tasks wait again.
+        Unfinished tasks return to the front of the queue.
         """
         self._limits.check()
-        each: Callable[..., Iterator[Any]] = map if len(self._workers) == 1 else executor.map
+        map_in_threads: Callable[..., Iterator[Any]] = map if len(self._workers) == 1 else executor.map
         known = self.statistics.distinct
         workers = len(self._workers)
-        self._seen.make_room(known + 2 * workers * FOUND_MAX, each)
-        share = (self._seen.room - known) // workers - FOUND_MAX
-        shares = each(lambda worker: self._work(worker, waiting, share), self._workers)
-        reports = [report for share in shares for report in share]
+        self._seen.make_room(known + 2 * workers * FOUND_MAX, map_in_threads)
+        # Each worker gets an equal part of the free capacity, less what its last task may add beyond that.
+        quota = (self._seen.room - known) // workers - FOUND_MAX
+        reports_by_worker = map_in_threads(lambda worker: self._work(worker, waiting, quota), self._workers)
+        reports = [report for worker_reports in reports_by_worker for report in worker_reports]
         for report in reports:
             if report.endless:
                 raise self.steps.endless(report.endless)
@@ -255,11 +269,11 @@ class Exploration:
             self._learner.learn(missing)
         return not missing
 
-    def _work(self, worker: Worker, waiting: deque[Task], share: int) -> list[Report]:
-        """Expand tasks until there are none, or no room for further states."""
+    def _work(self, worker: Worker, waiting: deque[Task], quota: int) -> list[Report]:
+        """Expand tasks until there are none, or the worker has found more than its `quota` of new states."""
         reports = []
         found = 0
-        while waiting and found <= share:
+        while waiting and found <= quota:
             try:
                 task = waiting.popleft()
             except IndexError:  # another worker has taken the last one

@@ -1,7 +1,11 @@
-"""A graph of states with the local steps of each edge, and the search for fair runs in it.
+"""Searches a state graph for a fair infinite run, which is the counterexample to a liveness theorem.
 
-Fairness is finer than that of `Eventually`: events with different arguments, such as two keys of a work queue, are different
-classes. state_graph.py builds such a graph in plain Python, and explored_graph.py reads it from a compiled search.
+refinement/ asks questions such as "can the system stay forever in states where the goal is false?". Such a run is a *lasso*: a
+path into a loop. It is found in the strongly connected components of the graph, and must be weakly fair: no *fairness class* of
+moves may stay enabled throughout the loop without being taken.
+
+These classes are finer than those of `Eventually` (liveness.py): events with different arguments, such as two keys of a work
+queue, are different classes. state_graph.py builds the graph in plain Python, and explored_graph.py from a compiled search.
 """
 
 from __future__ import annotations
@@ -24,7 +28,7 @@ OUTSIDE = -1
 
 
 class Edges(NamedTuple):
-    """The moves from all states, by their numbers. One that takes from a budget `is_fault`, unless that is the budget of time."""
+    """All edges, as parallel arrays. An edge `is_fault` if it takes from a budget other than that of time."""
 
     source: Ints
     target: Ints
@@ -55,7 +59,7 @@ class FairRun(NamedTuple):
 
 
 class FairGraph(ABC):
-    """States are numbered from the first one, which is 0."""
+    """A state graph that knows the local steps of each edge. The initial state has the number 0."""
 
     rows: Ints
     """For each state, the number of the local state of each component."""
@@ -98,14 +102,16 @@ class FairGraph(ABC):
     def find_fair_run(self, runs: Runs) -> FairRun | None:
         """Return one of these runs, if there is any."""
         count = len(self.rows)
-        matters = runs.inside[self.edges.source]
-        source, target, classes = (column[matters] for column in self.edges[:3])
-        stays = runs.allowed[matters] & (target != OUTSIDE) & runs.inside[target]
+        starts_inside = runs.inside[self.edges.source]
+        source, target, classes = (column[starts_inside] for column in self.edges[:3])
+        stays = runs.allowed[starts_inside] & (target != OUTSIDE) & runs.inside[target]
         # Each state gets an edge to itself, so that an end is a loop. All edges that a run may not take lead to an extra state.
-        every = np.flatnonzero(runs.inside).astype(np.int32)
-        source = np.concatenate([source, every])
-        target = np.concatenate([np.where(stays, target, count), every]).astype(np.int32)
-        classes = np.concatenate([np.where(runs.obligatory[matters], classes, -1), np.full(len(every), -1)]).astype(np.int32)
+        inner_states = np.flatnonzero(runs.inside).astype(np.int32)
+        source = np.concatenate([source, inner_states])
+        target = np.concatenate([np.where(stays, target, count), inner_states]).astype(np.int32)
+        classes = np.concatenate([np.where(runs.obligatory[starts_inside], classes, -1), np.full(len(inner_states), -1)]).astype(
+            np.int32
+        )
         first, targets = by_source(source, target, count + 1)
         begin = np.append(runs.begin & runs.inside, False)
         recurring = np.append(runs.recurring, False)

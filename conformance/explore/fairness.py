@@ -1,4 +1,12 @@
-"""Weak fairness: runs in which an action stays enabled forever but never happens do not count."""
+"""Weak fairness for liveness checks: finds loops in a state graph that starve no action.
+
+A loop in which a message is deliverable all the time but never delivered is no real counterexample. Actions are therefore
+grouped into *fairness classes*, such as "the timeout of node 1". A loop is fair if every class either happens in it or is
+disabled in one of its states.
+
+liveness.py and fair_graph.py first choose a strongly connected component that has such a loop (`fair_component`), and then
+construct the loop (`round_trip`). `is_fair` confirms a loop independently of the search's tables.
+"""
 
 from __future__ import annotations
 
@@ -19,101 +27,106 @@ Marks = NDArray[np.bool_]
 
 
 class Duty(NamedTuple):
-    """A condition of a fair loop: it visits a state where some action is disabled (`idle`), or an edge on which it happens."""
+    """What a fair loop owes one class: it visits a state where the class is disabled (`idle`), or takes one of its `edges`."""
 
     idle: Marks
     edges: set[tuple[int, int]]
 
-    def is_done(self, way: Sequence[int]) -> bool:
-        """Whether a path through these states meets the condition."""
-        return any(self.idle[state] for state in way) or any(step in self.edges for step in pairwise(way))
+    def is_done(self, path: Sequence[int]) -> bool:
+        """Return whether a path through these states meets the condition."""
+        return any(self.idle[state] for state in path) or any(step in self.edges for step in pairwise(path))
 
 
 def classes_of(steps: LocalSteps, via: Ints, unfair: frozenset[str]) -> Ints:
-    """The fairness class of each edge by number, -1 for actions that need not happen."""
+    """Return the number of each edge's fairness class, or -1 for an action that need not happen."""
     kinds: dict[Hashable, int] = {None: -1}
     numbers = []
-    each, which = np.unique(via, return_inverse=True)
-    for one in each.tolist():
-        kind = steps.kind(one)
+    distinct_labels, inverse = np.unique(via, return_inverse=True)
+    for label in distinct_labels.tolist():
+        kind = steps.kind(label)
+        # The kind of a component's own event is a pair of the component and the name.
         name = kind[1] if isinstance(kind, tuple) and not isinstance(kind, UnderWay) else kind
         numbers.append(-1 if name in unfair else kinds.setdefault(kind, len(kinds)))
-    classes: Ints = np.array(numbers, np.int32)[which]
+    classes: Ints = np.array(numbers, np.int32)[inverse]
     return classes
 
 
 def fair_component(component: Ints, source: Ints, target: Ints, classes: Ints) -> int | None:
-    """A strongly connected component with a fair loop: every action enabled in all of its states happens inside it."""
-    begins = component[source] >= 0
-    stays = begins & (component[source] == component[target])
+    """Find a strongly connected component with a fair loop: every action enabled in all of its states happens inside it."""
+    starts_inside = component[source] >= 0
+    stays_inside = starts_inside & (component[source] == component[target])
     sizes = np.bincount(component[component >= 0])
     fair = np.zeros(len(sizes), np.bool_)
-    fair[component[source[stays]]] = True
-    concerned = begins & (classes >= 0)
+    fair[component[source[stays_inside]]] = True
+    is_obligatory = starts_inside & (classes >= 0)
     width = np.array([classes.max(initial=0) + 1], np.int64)
-    possible = np.unique(source[concerned] * width + classes[concerned])
+    enabled = np.unique(source[is_obligatory] * width + classes[is_obligatory])
     # A pair of a component and a class is one number, since numpy sorts numbers many times faster than rows.
-    pairs, times = np.unique(component[possible // width] * width + possible % width, return_counts=True)
-    is_done = stays & concerned
-    neglected = np.setdiff1d(pairs[times == sizes[pairs // width]], component[source[is_done]] * width + classes[is_done])
-    fair[neglected // width] = False
+    pairs, enabled_counts = np.unique(component[enabled // width] * width + enabled % width, return_counts=True)
+    happens_inside = stays_inside & is_obligatory
+    starved = np.setdiff1d(
+        pairs[enabled_counts == sizes[pairs // width]], component[source[happens_inside]] * width + classes[happens_inside]
+    )
+    fair[starved // width] = False
     return int(np.argmax(fair)) if fair.any() else None
 
 
 def duties(members: Marks, source: Ints, target: Ints, classes: Ints) -> list[Duty]:
-    """The conditions of a fair loop in a component, one for each fairness class."""
-    begins = members[source] & (classes >= 0)
-    found = []
-    for each in np.unique(classes[begins]).tolist():
-        of_class = begins & (classes == each)
+    """Return the conditions of a fair loop in a component, one for each fairness class."""
+    is_obligatory = members[source] & (classes >= 0)
+    conditions = []
+    for fairness_class in np.unique(classes[is_obligatory]).tolist():
+        of_class = is_obligatory & (classes == fairness_class)
         idle = members.copy()
         idle[source[of_class]] = False
         stays = of_class & members[target]
-        found.append(Duty(idle, set(zip(source[stays].tolist(), target[stays].tolist(), strict=True))))
-    return found
+        conditions.append(Duty(idle, set(zip(source[stays].tolist(), target[stays].tolist(), strict=True))))
+    return conditions
 
 
-def round_trip(first: Numbers, targets: Ints, members: Marks, wanted: Sequence[Duty]) -> list[int]:
-    """A loop through states of a component that meets all conditions. The first state is repeated at the end."""
-    begin = int(np.argmax(members))
-    way = [begin]
-    for duty in wanted:
-        if not duty.is_done(way):
-            goals = duty.idle.copy()
-            goals[[source for source, _ in duty.edges]] = True
-            if not goals[way[-1]]:
-                way += way_between(first, targets, members, way[-1], goals).tolist()[1:]
-            if not duty.idle[way[-1]]:
-                way.append(next(target for source, target in duty.edges if source == way[-1]))
-    if len(way) == 1 or way[-1] != begin:
-        back = np.zeros_like(members)
-        back[begin] = True
-        way += way_between(first, targets, members, way[-1], back).tolist()[1:]
-    return way
+def round_trip(first: Numbers, targets: Ints, members: Marks, conditions: Sequence[Duty]) -> list[int]:
+    """Return a loop through a component that meets all conditions. The first state is repeated at the end."""
+    start = int(np.argmax(members))
+    path = [start]
+    for condition in conditions:
+        if not condition.is_done(path):
+            goals = condition.idle.copy()
+            goals[[source for source, _ in condition.edges]] = True
+            if not goals[path[-1]]:
+                path += way_between(first, targets, members, path[-1], goals).tolist()[1:]
+            if not condition.idle[path[-1]]:
+                path.append(next(target for source, target in condition.edges if source == path[-1]))
+    if len(path) == 1 or path[-1] != start:
+        is_start = np.zeros_like(members)
+        is_start[start] = True
+        path += way_between(first, targets, members, path[-1], is_start).tolist()[1:]
+    return path
 
 
 # ---- fairness in the plain semantics
 
 
 def is_fair(model: Model, loop: Sequence[GlobalState], unfair: frozenset[str]) -> bool:
-    """Whether the loop through these states is fair in the plain semantics. The last state leads to the first."""
-    always: set[Hashable] | None = None
+    """Return whether the loop through these states is fair according to plain.py. The last state leads to the first."""
+    always_enabled: set[Hashable] | None = None
     done: set[Hashable] = set()
     for state, following in zip(loop, [*loop[1:], loop[0]], strict=True):
-        possible: set[Hashable] = set()
+        enabled: set[Hashable] = set()
         for move in moves(model, state):
             reached = take(model, state, move)
             kind = _kind(model, move)
-            if kind is not None and move.name not in unfair and reached is not None and is_inside(model, reached[1]):
-                possible.add(kind)
+            if kind is None or move.name in unfair:
+                continue
+            if reached is not None and is_inside(model, reached[1]):
+                enabled.add(kind)
                 if reached[1] == following:
                     done.add(kind)
-        always = possible if always is None else always & possible
-    return always is not None and always <= done
+        always_enabled = enabled if always_enabled is None else always_enabled & enabled
+    return always_enabled is not None and always_enabled <= done
 
 
 def _kind(model: Model, move: Move) -> Hashable:
-    """The fairness class of a move, as in LocalSteps.kind."""
+    """Return the fairness class of a move, in the same form as `LocalSteps` does for an edge."""
     if move.under_way is not None:
         return move.under_way if move.name == RECEIVE else None
     if any(move.name == joint.name for joint in model.joint_events):

@@ -1,4 +1,11 @@
-"""Storage for the rows of the levels: packed chunks or, if whole states are needed later, one array."""
+"""The queue of the breadth-first search: the states of the current level (depth), and those found for the next one.
+
+Each state is a *row* of integer ids (compiled/kernel.py). Workers read the current level in pieces, and write new rows directly
+into buffers that the frontier hands out.
+
+`Chunks` saves memory: it packs rows into 16 bits per id and frees them once they are expanded. `Store` keeps every row with its
+parent, which counterexamples and liveness checks need.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +20,7 @@ from kubeproof.conformance.explore.compiled.tables import Ints, Marks
 
 CHUNK = 1 << 17
 PIECE = 1 << 15
-"""The rows of one task. Whatever its size, each costs as much time in Python as expanding a thousand rows."""
+"""The maximum number of rows in one task. A task of any size costs as much time in Python as expanding a thousand rows."""
 PACKED_MAX = (1 << 16) - 2
 
 
@@ -27,19 +34,19 @@ class Piece(NamedTuple):
     contents: NDArray[Any]
     reached: Marks
 
-    def rows(self, room: Ints | None = None) -> Ints:
-        """The rows, unpacked if necessary: in `room`, if there is any, which saves the time for clearing new memory."""
+    def rows(self, buffer: Ints | None = None) -> Ints:
+        """Return the unpacked rows. Passing a `buffer` for them saves the time for clearing new memory."""
         if self.contents.dtype == np.int32:
             return self.contents
-        unpacked = np.empty(self.contents.shape, np.int32) if room is None else room[: len(self.contents)]
+        unpacked = np.empty(self.contents.shape, np.int32) if buffer is None else buffer[: len(self.contents)]
         np.subtract(self.contents, 1, out=unpacked, dtype=np.int32)
         return unpacked
 
 
 class Room(NamedTuple):
-    """Space for new rows, for how they are reached, for the numbers of their parents, and for the components that have changed.
+    """Output buffers for new states: their rows, how they were reached, their parents, and the component that has changed.
 
-    `number` is that of the first new state, 0 if states are not numbered.
+    `number` is that of the first new state, or 0 if states are not numbered.
     """
 
     number: int
@@ -53,29 +60,29 @@ class Frontier(Protocol):
     """The level that is being expanded, and the next one, which several workers fill."""
 
     def pieces(self, size: int = PIECE) -> Iterator[Piece]:
-        """The rows of the level, at most `size` in each piece."""
+        """Yield the rows of the current level in pieces of at most `size`."""
 
     def room(self, worker: int, least: int) -> Room:
-        """Space for at least `least` new rows."""
+        """Return buffers with capacity for at least `least` new rows."""
 
     def keep(self, worker: int, count: int) -> None:
-        """Add the first `count` rows of the room to the next level."""
+        """Add the first `count` rows of the worker's buffers to the next level."""
 
     def turn(self) -> None:
         """Make the next level, which is complete, the current one."""
 
     def store(self) -> Ints:
-        """All rows of all levels; empty if they are not kept."""
+        """Return the rows of all levels, or an empty array if they are not kept."""
 
     def export(self) -> dict[str, Ints]:
-        """The contents just after `turn`."""
+        """Return the contents for a checkpoint. Call this right after `turn`."""
 
     def restore(self, saved: Mapping[str, Ints]) -> None:
         """Load exported contents. The following `turn` makes the exported level the current one."""
 
 
 class Chunks:
-    """Two levels, in packed chunks that are released as soon as they are expanded."""
+    """A frontier that holds only two levels, in packed chunks that are freed as soon as they are expanded."""
 
     def __init__(self, width: int, workers: int) -> None:
         self._width = width
@@ -102,9 +109,10 @@ class Chunks:
                 self._reached[worker] = np.empty(len(chunk), np.uint16)
             filled = 0
             self._open[worker] = chunk, filled
-        left = len(chunk) - filled
-        if left > len(self._parents[worker]):
-            self._parents[worker], self._changed[worker] = np.empty(left, np.int32), np.empty(left, np.int32)
+        capacity = len(chunk) - filled
+        if capacity > len(self._parents[worker]):
+            self._parents[worker] = np.empty(capacity, np.int32)
+            self._changed[worker] = np.empty(capacity, np.int32)
         return Room(0, chunk[filled:], self._reached[worker][filled:], self._parents[worker], self._changed[worker])
 
     def keep(self, worker: int, count: int) -> None:
@@ -132,7 +140,7 @@ class Chunks:
 
 
 def _packed(rows: Ints, reached: Marks) -> Piece:
-    """A copy of rows. If no number is above PACKED_MAX, it takes half the memory: the numbers, which are at least -1, plus 1."""
+    """Copy rows into a piece, with 16 bits per id if all fit. Packed ids are stored plus 1, since the padding is -1."""
     reached = reached[: len(rows)].copy()
     if rows.max() > PACKED_MAX:
         return Piece(0, rows.copy(), reached)
@@ -142,7 +150,7 @@ def _packed(rows: Ints, reached: Marks) -> Piece:
 
 
 class Store:
-    """All levels, for one worker. `parents` has the number of each state's parent, -1 for the first state."""
+    """A frontier for one worker that keeps all levels. `parents` has the number of each state's parent, -1 for the first."""
 
     def __init__(self, width: int) -> None:
         self._rows = np.empty((CHUNK, width), np.int32)
@@ -188,7 +196,8 @@ class Store:
         return {"rows": self.rows, "parents": self.parents, "level": np.array(self._level, np.int32)}
 
     def restore(self, saved: Mapping[str, Ints]) -> None:
-        self._rows, self._parents = np.array(saved["rows"]), np.array(saved["parents"])
+        self._rows = np.array(saved["rows"])
+        self._parents = np.array(saved["parents"])
         self.count = len(self._rows)
         self._level = 0, int(saved["level"][0])
 

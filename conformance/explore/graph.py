@@ -1,7 +1,8 @@
-"""The graph of a search whose states are numbered, and paths through it, replayed by the system itself.
+"""Turns a path that the compiled search has found into real states and actions, for counterexamples.
 
-A path is replayed step by step without any table. If the system does not follow it, the explorer is wrong, and that is an
-internal error.
+The search knows a state only as a row of integer ids. Here the rows are decoded, and the path is replayed step by step on the
+system itself (plain.py), without any cached table. That recovers the actions, and it also checks the explorer: if the system
+does not follow the path, that is an internal error.
 """
 
 from __future__ import annotations
@@ -17,11 +18,11 @@ from kubeproof.conformance.explore.plain import GlobalState, UnderWay, first_sta
 from kubeproof.conformance.explore.system import Action, Model, Network
 
 Way = list[tuple[Action, GlobalState]]
-"""A path: actions, each with the state that it leads to. It begins in the first state, except in `way_along`."""
+"""A path: actions, each with the state that it leads to. It starts in the initial state, except in `way_along`."""
 
 
 class Graph(Protocol):
-    """What a search with numbered states has found. `stored` has the row and the parent of each state."""
+    """The state graph of a search with numbered states. `stored` has the row and the parent of each state."""
 
     model: Model
     steps: LocalSteps
@@ -37,7 +38,7 @@ class Graph(Protocol):
 
 
 def way_to(graph: Graph, state: int) -> Way:
-    """A shortest path to the state with this number, replayed by the system."""
+    """Return a shortest path to the state with this number, replayed by the system."""
     assert graph.stored is not None
     chain = [state]
     while chain[-1]:
@@ -46,20 +47,20 @@ def way_to(graph: Graph, state: int) -> Way:
 
 
 def way_along(graph: Graph, states: list[int]) -> Way:
-    """The path through these states, beginning in the first of them, replayed by the system."""
+    """Return the path through these states, starting in the first of them, replayed by the system."""
     return replayed(graph.model, _states(graph, iter(states)), anywhere=True)
 
 
 def replayed(model: Model, states: Iterator[GlobalState], *, anywhere: bool = False) -> Way:
-    """The path through these states, replayed by the system. Unless it may begin `anywhere`, it begins in the first state."""
-    way: Way = []
+    """Return the actions between these states. The path starts in the initial state, unless it may start `anywhere`."""
+    path: Way = []
     chain = list(states)
     assert anywhere or chain[0] == first_state(model), "the explorer begins in another state than the system"
     for state, wanted in pairwise(chain):
         action = next((action for action, reached in successors(model, state) if reached == wanted), None)
         assert action is not None, f"the system does not take the step that the explorer took: {state} to {wanted}"
-        way.append((action, wanted))
-    return way
+        path.append((action, wanted))
+    return path
 
 
 def _states(graph: Graph, numbers: Iterator[int]) -> Iterator[GlobalState]:
@@ -69,7 +70,7 @@ def _states(graph: Graph, numbers: Iterator[int]) -> Iterator[GlobalState]:
 
 
 def decoded(graph: Graph, row: list[int]) -> GlobalState:
-    """The global state that a row represents."""
+    """Return the global state that a row represents."""
     steps = graph.steps
     model = graph.model
     components = len(model.component_names)

@@ -1,4 +1,8 @@
-"""Arrays and tables that grow."""
+"""Resizable containers on top of numpy arrays: a dynamic array, a hash map and a hash set.
+
+The compiled search can use only plain arrays, and does not allocate. These classes own the arrays, and enlarge them between its
+calls as more local states and steps become known. The operations of the hash tables are in compiled/hashing.py.
+"""
 
 from __future__ import annotations
 
@@ -11,9 +15,9 @@ from kubeproof.conformance.explore.compiled.tables import Ints, Words
 
 
 class Growing:
-    """An array of numbers or (`width`) of rows that grows at its end. `array` is longer than its contents, `filled`.
+    """A dynamic array of numbers, or of rows if it has a `width`. `array` includes spare capacity, and `filled` does not.
 
-    What is appended waits in a list until somebody reads the array.
+    Appended values are buffered in a list until the array is read.
     """
 
     __slots__ = ("_array", "_fill", "_length", "_waiting")
@@ -69,7 +73,7 @@ class Growing:
 
 
 class Table:
-    """A hash table from keys, never 0, to values; compiled code fills it."""
+    """A hash map with open addressing, which compiled code fills. The key 0 marks an empty slot."""
 
     def __init__(self) -> None:
         self.keys: Words = np.zeros(1 << 12, np.uint64)
@@ -86,7 +90,7 @@ class Table:
 
 
 class Keys:
-    """A set of keys, never 0; compiled code fills it."""
+    """A hash set with open addressing, which compiled code fills. The key 0 marks an empty slot."""
 
     def __init__(self) -> None:
         self.keys: Words = np.zeros(1 << 13, np.uint64)

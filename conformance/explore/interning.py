@@ -1,7 +1,10 @@
-"""Numbers for values. Equal values of different types are distinguished: True, 1 and 1.0, or two messages with equal fields.
+"""Interning and memoization that distinguish equal values of different types.
 
-A dictionary finds an equal value. Types are compared only then, which is fast, since most parts of both values are the same
-objects.
+The explorer gives each distinct state and message a small integer id. A plain dictionary is not enough for that: in Python
+`True == 1 == 1.0`, and the named tuples `Read(1)` and `Delete(1)` are equal, too. Merging such values would hide states.
+
+So a dictionary first finds an equal value, and then the types are compared at every depth. That is fast, since most parts of
+both values are the same objects.
 """
 
 from __future__ import annotations
@@ -16,7 +19,7 @@ Result = TypeVar("Result")
 
 
 class Interned(Generic[Value]):
-    """Numbers values from 0 on; `values` has them in that order."""
+    """Assigns consecutive numbers, from 0, to distinct values. `values` has them in that order."""
 
     def __init__(self, values: Iterable[Value] = ()) -> None:
         self.values: list[Value] = []
@@ -26,14 +29,14 @@ class Interned(Generic[Value]):
             self.number(value)
 
     def get(self, value: Value) -> int | None:
-        """The number of a value, None if it has none."""
+        """Return the number of a value, or None if it has none."""
         number = self._first.get(value)
         while number is not None and not same_types(self.values[number], value):
             number = self._next.get(number)
         return number
 
     def number(self, value: Value) -> int:
-        """The number of a value. A new value is given the next number."""
+        """Return the number of a value. A new value gets the next number."""
         known = self.get(value)
         if known is not None:
             return known
@@ -41,12 +44,13 @@ class Interned(Generic[Value]):
         self.values.append(value)
         first = self._first.setdefault(value, number)
         if first != number:
-            self._next[number], self._next[first] = self._next.get(first), number
+            self._next[number] = self._next.get(first)
+            self._next[first] = number
         return number
 
 
 class Remembered(Generic[Value, Result]):
-    """A pure function that is called once for each value."""
+    """A memoized pure function of one argument."""
 
     def __init__(self, function: Callable[[Value], Result]) -> None:
         self._function = function
@@ -65,7 +69,7 @@ class Remembered(Generic[Value, Result]):
 
 
 def same_types(one: Any, other: Any) -> bool:
-    """Whether two equal values have the same types at every depth.
+    """Return whether two equal values have the same types at every depth.
 
     Types are compared in tuples, sets and mappings, and in the compared fields of dataclasses, attrs classes and msgspec
     Structs. Other classes decide by their `__eq__` alone.
@@ -74,8 +78,8 @@ def same_types(one: Any, other: Any) -> bool:
         return True
     if type(one) is not type(other):
         return False
-    parts_have = _COMPARISONS[type(one)]
-    return parts_have is None or parts_have(one, other)
+    compare_parts = _COMPARISONS[type(one)]
+    return compare_parts is None or compare_parts(one, other)
 
 
 Comparison = Callable[[Any, Any], bool]
@@ -100,14 +104,14 @@ def _comparison(kind: type) -> Comparison | None:
     if not names:
         return None
     if len(names) == 1:
-        only = attrgetter(*names)
-        return lambda one, other: same_types(only(one), only(other))
-    all_of = attrgetter(*names)
-    return lambda one, other: _in_order(all_of(one), all_of(other))
+        get_field = attrgetter(*names)
+        return lambda one, other: same_types(get_field(one), get_field(other))
+    get_fields = attrgetter(*names)
+    return lambda one, other: _in_order(get_fields(one), get_fields(other))
 
 
 def _compared_fields(kind: Any) -> list[str]:
-    """The fields by which a dataclass, an attrs class or a msgspec Struct compares; none for other classes."""
+    """Return the fields by which a dataclass, an attrs class or a msgspec Struct compares, and none for other classes."""
     if has_own_equality(kind):
         return []
     if hasattr(kind, "__dataclass_params__"):
@@ -120,20 +124,20 @@ def _compared_fields(kind: Any) -> list[str]:
 
 
 def has_own_equality(kind: type) -> bool:
-    """Whether `__eq__` is written in a source file. Libraries compile theirs from a string, with a name such as `<string>`."""
+    """Return whether `__eq__` is written in a source file. Generated ones have a file name such as `<string>`."""
     code = getattr(kind.__eq__, "__code__", None)
     return code is not None and not code.co_filename.startswith("<")
 
 
 def _in_order(one: Iterable[Any], other: Iterable[Any]) -> bool:
     """Compare parts in order. This loop dominates the running time."""
-    for part, its_equal in zip(one, other, strict=True):
-        if part is not its_equal:
+    for part, counterpart in zip(one, other, strict=True):
+        if part is not counterpart:
             kind = type(part)
-            if kind is not type(its_equal):
+            if kind is not type(counterpart):
                 return False
-            parts_have = _COMPARISONS[kind]
-            if parts_have is not None and not parts_have(part, its_equal):
+            compare_parts = _COMPARISONS[kind]
+            if compare_parts is not None and not compare_parts(part, counterpart):
                 return False
     return True
 

@@ -1,4 +1,12 @@
-"""Checks properties on the combinations of local states that occur for the first time, and notes what was seen."""
+"""Checks the invariants of a model during the search, once for each combination of local states.
+
+A property is a Python function of the states of one, two or all components. "At most one leader per term", for example, looks
+at pairs of nodes, and the same pair occurs in very many global states. So compiled code filters out the combinations that were
+already checked (`Combinations`), and the property is called only for new ones (`Judge`).
+
+Deadlocks are detected in the same way, and so are *witnesses*: states which prove that a `sometimes` or `observable` situation
+is reachable.
+"""
 
 from __future__ import annotations
 
@@ -34,9 +42,9 @@ class Broken(Exception):
 
 
 class Question(NamedTuple):
-    """Combinations of local states that occur for the first time, by number, in the global states `numbers` at this depth.
+    """New combinations of local states to check, as rows of ids. They occur in the global states `numbers`, at this depth.
 
-    `are_ends`: these have no successor.
+    If `are_ends` is true, these states have no successor, and are checked for deadlock.
     """
 
     locals: Ints
@@ -66,53 +74,54 @@ class Combinations:
         self._asked = _asked(self._components, sizes)
 
     def look_at(self, rows: Ints, changed: Ints, first: int, depth: int) -> None:
-        """Take new states, which are numbered from `first` on; `changed` says which component of each has changed."""
-        for locals_, at in self._unjudged(self._asked, self._judged, rows, changed):
-            self.note(Question(locals_, first + at, depth, are_ends=False))
+        """Scan new states, which are numbered from `first` on. `changed` tells which component of each has changed."""
+        for locals_, indices in self._unjudged(self._asked, self._judged, rows, changed):
+            self.note(Question(locals_, first + indices, depth, are_ends=False))
 
     def look_at_ends(self, rows: Ints, numbers: Ints, depth: int) -> None:
-        """Take states without any successor, which have these numbers."""
+        """Scan states without any successor, which have these numbers."""
         if self._asks_ends and len(rows):
             changed = np.full(len(rows), CHANGED_MANY, np.int32)
-            for locals_, at in self._unjudged(self._everyone, self._ended, rows, changed):
-                self.note(Question(locals_, numbers[at], depth, are_ends=True))
+            for locals_, indices in self._unjudged(self._everyone, self._ended, rows, changed):
+                self.note(Question(locals_, numbers[indices], depth, are_ends=True))
 
     def note(self, question: Question) -> None:
-        """Take a question."""
+        """Queue a batch of new combinations to be checked later."""
         self.questions.append(question)
 
-    def _unjudged(self, asked: Asked, judged: Keys, rows: Ints, changed: Ints) -> list[tuple[Ints, Ints]]:
-        """The combinations, by size, with the indices of their rows."""
-        most = max(AT_ONCE, len(asked.columns))
-        found: Ints = np.empty((most, 2), np.int32)
-        words: Words = np.empty(most, np.uint64)
+    def _unjudged(self, layout: Asked, checked: Keys, rows: Ints, changed: Ints) -> list[tuple[Ints, Ints]]:
+        """Return the new combinations, grouped by size, with the indices of their rows, and mark them as checked."""
+        capacity = max(AT_ONCE, len(layout.columns))
+        found: Ints = np.empty((capacity, 2), np.int32)
+        words: Words = np.empty(capacity, np.uint64)
         new: list[tuple[Ints, Ints]] = []
         stopped = 0
         while stopped < len(rows):
-            count, stopped = unjudged(rows, changed, stopped, asked, judged.keys, found, words)
+            count, stopped = unjudged(rows, changed, stopped, layout, checked.keys, found, words)
             if count:
                 with self._lock:
-                    judged.make_room(count)
-                    count = add_new(judged.keys, found, words, count)
-                    judged.count += count
-                new += _by_columns(asked, rows, *found[:count].T)
+                    checked.make_room(count)
+                    count = add_new(checked.keys, found, words, count)
+                    checked.count += count
+                new += _by_columns(layout, rows, *found[:count].T)
         return new
 
 
-def _by_columns(asked: Asked, rows: Ints, at: Ints, combination: Ints) -> Iterator[tuple[Ints, Ints]]:
-    """The combinations with these numbers in the rows `at`, by size, with the indices of their rows."""
-    sizes = asked.sizes[combination]
-    for size in {*asked.sizes.tolist()}:
-        [which] = np.nonzero(sizes == size)
-        if len(which):
-            yield rows[at[which, None], asked.columns[combination[which], :size]], at[which]
+def _by_columns(layout: Asked, rows: Ints, indices: Ints, combination: Ints) -> Iterator[tuple[Ints, Ints]]:
+    """Yield the local states of the given combination in each given row, grouped by size, with the indices of the rows."""
+    sizes = layout.sizes[combination]
+    for size in {*layout.sizes.tolist()}:
+        [selected] = np.nonzero(sizes == size)
+        if len(selected):
+            yield rows[indices[selected, None], layout.columns[combination[selected], :size]], indices[selected]
 
 
 class Judge(Combinations):
-    """Checks the properties of a model on each combination once, whichever worker has met it first.
+    """Checks the properties of a model once on each combination, in the worker that has found it first.
 
-    `ids` has the local states by number. `broken` is the violation with the least depth and state number so far, `witnessed` the
-    depth at which each witness was seen. `sizes` are those of the combinations for which there is something to check.
+    `ids` has the local states by number. `broken` is the violation with the least depth and state number so far, and
+    `witnessed` the depth at which each witness was found. `sizes` are those of the combinations for which there is something to
+    check.
     """
 
     def __init__(self, model: Model, ids: Numbering) -> None:
@@ -123,12 +132,12 @@ class Judge(Combinations):
         self._ids = ids
         self._properties = _by_size(model.always, self._components)
         self._witnesses = _by_size((*model.sometimes, *model.observable), self._components)
-        self._observable = {each.id for each in model.observable}
+        self._observable = {situation.id for situation in model.observable}
         self._deadlock = None if model.may_end is None else replace(DEADLOCK, holds=model.may_end, components=None)
         self._choose()
 
     def restore(self, witnessed: Mapping[str, int]) -> None:
-        """Look no more for these witnesses."""
+        """Restore the witnesses that a saved search had found, and stop looking for them."""
         self.witnessed = dict(witnessed)
         self._choose()
 
@@ -147,45 +156,54 @@ class Judge(Combinations):
             self._check(DEADLOCK, find(self._deadlock, False), question)
             return
         size = question.locals.shape[1]
-        for each in self._properties[size]:
-            self._check(each, find(each, False), question)
-        seen = {each.id: question.depth for each in self._witnesses[size] if any(find(each, each.id not in self._observable))}
-        if seen:
+        for invariant in self._properties[size]:
+            self._check(invariant, find(invariant, False), question)
+        witnessed = {}
+        for situation in self._witnesses[size]:
+            # The function of an `observable` returns False where the situation occurs, and that of a `sometimes` True.
+            result_if_present = situation.id not in self._observable
+            if any(find(situation, result_if_present)):
+                witnessed[situation.id] = question.depth
+        if witnessed:
             with self._lock:
-                self.witnessed = seen | self.witnessed
+                self.witnessed = witnessed | self.witnessed
                 self._choose()
 
-    def _check(self, each: Property, is_violated: list[bool], question: Question) -> None:
+    def _check(self, invariant: Property, is_violated: list[bool], batch: Question) -> None:
         """Keep the first of several violations: the one with the least depth, then with the lowest state number."""
         if not any(is_violated):
             return
-        first = question.depth, int(question.numbers[is_violated].min())
+        first = batch.depth, int(batch.numbers[is_violated].min())
         with self._lock:
             if self.broken is None or first < (self.broken.depth, self.broken.state):
-                self.broken = Broken(each, *first)
+                self.broken = Broken(invariant, *first)
 
     def _choose(self) -> None:
+        """Drop the situations that have a witness, and select the sizes of combinations that still matter."""
         for size, witnesses in self._witnesses.items():
-            self._witnesses[size] = [each for each in witnesses if each.id not in self.witnessed]
+            self._witnesses[size] = [situation for situation in witnesses if situation.id not in self.witnessed]
         self.sizes = [size for size in range(self._components + 1) if self._properties[size] or self._witnesses[size]]
         self.ask_about(self.sizes)
 
 
 def _by_size(properties: Iterable[Property], components: int) -> dict[int, list[Property]]:
-    """Properties by the number of local states that they are called with."""
+    """Group properties by the number of local states that they are called with."""
     by_size: dict[int, list[Property]] = defaultdict(list)
-    for each in properties:
-        by_size[size_of(each, components)].append(each)
+    for property_ in properties:
+        by_size[size_of(property_, components)].append(property_)
     return by_size
 
 
 def _asked(components: int, sizes: Iterable[int]) -> Asked:
-    chosen = [each for size in sizes for each in combinations(range(components), size)]
+    """List all combinations of components of these sizes, as arrays for compiled/judging.py."""
+    chosen = [combination for size in sizes for combination in combinations(range(components), size)]
     columns = np.zeros((len(chosen), max(map(len, chosen), default=0)), np.int32)
-    for number, each in enumerate(chosen):
-        columns[number, : len(each)] = each
-    lists = [[number for number, each in enumerate(chosen) if component in each] for component in range(components)]
-    lists.append(list(range(len(chosen))))
-    first = np.cumsum([0, *map(len, lists)])
-    concerned = np.array([number for numbers in lists for number in numbers], np.int32)
-    return Asked(columns, np.array([len(each) for each in chosen], np.int32), concerned, first.astype(np.int32))
+    for number, combination in enumerate(chosen):
+        columns[number, : len(combination)] = combination
+    by_component = [
+        [number for number, combination in enumerate(chosen) if component in combination] for component in range(components)
+    ]
+    by_component.append(list(range(len(chosen))))
+    first = np.cumsum([0, *map(len, by_component)])
+    concerned = np.array([number for numbers in by_component for number in numbers], np.int32)
+    return Asked(columns, np.array([len(combination) for combination in chosen], np.int32), concerned, first.astype(np.int32))

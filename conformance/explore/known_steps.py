@@ -1,7 +1,8 @@
-"""Caches local steps on disk, so that a second exploration of a scenario need not call its system.
+"""A disk cache of local steps, so that a second exploration of a scenario need not run the system's Python code again.
 
-The cache is in the user's cache folder. Its keys are digests of the scenario and of the code that its steps may run. Damaged
-entries are computed again.
+A local step is the reaction of one component to one event or message (local_steps.py). The cache is in the user's cache folder,
+and evicts the least recently used scenarios. Its keys are digests of the scenario and of all code that its steps may run
+(saving.py), so editing that code invalidates an entry. Damaged entries are computed again.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ WORTH_KEEPING = 500
 
 
 def folder() -> Path:
-    """The folder with one subfolder per exploration."""
+    """Return the folder of the cache, which has one subfolder per exploration."""
     return cache_folder("steps")
 
 

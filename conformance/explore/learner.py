@@ -1,4 +1,9 @@
-"""Computes the local steps that workers miss."""
+"""Handles the cache misses of the compiled search.
+
+Workers can use only the local steps (reactions of one component to an event or message) that are in the tables, and report
+those that are not. Between two rounds of the search, explorer.py passes these to the `Learner`. It has the system compute them
+(asking.py), adds them to the tables (local_steps.py, moves.py), and publishes the new tables to the workers.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +17,7 @@ from kubeproof.conformance.explore.system import Model
 
 
 class Learner:
-    """`known` are the steps that workers may use, `seconds` the time spent on computing steps."""
+    """Fills the tables of local steps. `known` has what workers may use, and `seconds` is the time spent on computing it."""
 
     def __init__(self, model: Model, steps: LocalSteps, processes: int) -> None:
         self.seconds = 0.0
@@ -30,7 +35,7 @@ class Learner:
 
     def learn(self, missing: Iterable[tuple[int, int]]) -> None:
         """Compute missing steps."""
-        begun = time.perf_counter()
+        started = time.perf_counter()
         self._steps.learn(list(dict.fromkeys(missing)), self._askers)
         self.known = self._moves.learn(self._steps.table(), len(self._steps.kinds), len(self._steps.ids.locals))
-        self.seconds += time.perf_counter() - begun
+        self.seconds += time.perf_counter() - started

@@ -1,6 +1,10 @@
-"""Checks `recoverable` (AG EF) and `eventually` (every fair run) on the whole state graph.
+"""Checks the liveness properties of a model on its complete state graph, after the search (explorer.py).
 
-Fairness is weak fairness: nothing stays enabled forever without happening, except for the events in `Eventually.unfair`.
+- `recoverable` (AG EF in CTL) says that a goal always remains reachable. It is checked by a backward search from the goal.
+- `eventually` says that every fair run reaches a goal. A counterexample is a run that ends before the goal, or a *lasso*: a
+  path into a fair loop that avoids the goal.
+
+Fairness is weak (fairness.py): nothing stays enabled forever without happening, except for the events in `Eventually.unfair`.
 """
 
 from __future__ import annotations
@@ -43,24 +47,24 @@ def judge(exploration: Graph, limits: Limits) -> dict[str, bool]:
 
     Returns whether each applies, which it does if its `when` is true in some state.
     """
-    for possible in exploration.model.recoverable:
+    for recoverable in exploration.model.recoverable:
         limits.check()
-        if (way := unrecoverable(exploration, possible)) is not None:
-            raise NotReached(possible, Lasso(way, []))
-    for certain in exploration.model.eventually:
+        if (way := unrecoverable(exploration, recoverable)) is not None:
+            raise NotReached(recoverable, Lasso(way, []))
+    for eventually in exploration.model.eventually:
         limits.check()
-        if (lasso := never(exploration, certain)) is not None:
-            raise NotReached(certain, lasso)
+        if (lasso := never(exploration, eventually)) is not None:
+            raise NotReached(eventually, lasso)
     applies: dict[str, bool] = {}
     goals: list[Recoverable | Eventually] = [*exploration.model.recoverable, *exploration.model.eventually]
-    for each in goals:
+    for goal in goals:
         states = ([exploration.steps.ids.states[local] for local in row] for row in _rows(exploration))
-        applies[each.id] = applies.get(each.id, True) and any(results(each.id, each.when, [one])[0] for one in states)
+        applies[goal.id] = applies.get(goal.id, True) and any(results(goal.id, goal.when, [state])[0] for state in states)
     return applies
 
 
 def unrecoverable(exploration: Graph, wanted: Recoverable) -> Way | None:
-    """A shortest path to a state from which the goal is unreachable; None if there is none."""
+    """Return a shortest path to a state from which the goal is unreachable, or None if there is none."""
     source, target, via = exploration.edges
     steps = exploration.steps
     allowed = ~np.isin(steps.costs(via), steps.budgets.costs_with(wanted.without))
@@ -71,15 +75,15 @@ def unrecoverable(exploration: Graph, wanted: Recoverable) -> Way | None:
 
 
 def never(exploration: Graph, wanted: Eventually) -> Lasso | None:
-    """A fair run that never reaches the goal; None if there is none."""
+    """Return a fair run that never reaches the goal, or None if there is none."""
     if exploration.model.symmetry is not None:
         raise ValueError("fair runs are looked for among all states, not only among one of each orbit")
     source, target, via = exploration.edges
-    elsewhere = ~marks(exploration, wanted.goal, wanted.id)
-    first, targets = by_source(source, target, len(elsewhere))
-    between = elsewhere[source] & elsewhere[target]
-    inner_first, inner_targets = by_source(source[between], target[between], len(elsewhere))
-    inside = reachable(inner_first, inner_targets, elsewhere & marks(exploration, wanted.when, wanted.id))
+    is_not_goal = ~marks(exploration, wanted.goal, wanted.id)
+    first, targets = by_source(source, target, len(is_not_goal))
+    avoids_goal = is_not_goal[source] & is_not_goal[target]
+    inner_first, inner_targets = by_source(source[avoids_goal], target[avoids_goal], len(is_not_goal))
+    inside = reachable(inner_first, inner_targets, is_not_goal & marks(exploration, wanted.when, wanted.id))
     for state in exploration.ended:
         if inside[state]:
             return Lasso(_way_within(exploration, first, targets, wanted, inside, state), [])
@@ -97,31 +101,34 @@ def never(exploration: Graph, wanted: Eventually) -> Lasso | None:
 
 
 def marks(exploration: Graph, holds: Callable[..., bool], id_: str = "") -> Marks:
-    """For each numbered state, whether `holds`, a function of the property `id_`, is true of its local states."""
+    """Return for each numbered state whether `holds`, a function of the property `id_`, is true of its local states."""
     locals_ = np.ascontiguousarray(_rows(exploration))
-    as_one = locals_.view(np.dtype((np.void, locals_.itemsize * locals_.shape[1]))).ravel()
-    _, at, which = np.unique(as_one, return_index=True, return_inverse=True)
+    # Each row is viewed as one value, so that the function is called only once for equal rows.
+    row_values = locals_.view(np.dtype((np.void, locals_.itemsize * locals_.shape[1]))).ravel()
+    _, first_indices, inverse = np.unique(row_values, return_index=True, return_inverse=True)
     known = exploration.steps.ids.states
-    answers = np.array(results(id_, holds, ([known[local] for local in row] for row in locals_[at].tolist())), np.bool_)
-    marked: Marks = answers[which]
+    outcomes = np.array(
+        results(id_, holds, ([known[local] for local in row] for row in locals_[first_indices].tolist())), np.bool_
+    )
+    marked: Marks = outcomes[inverse]
     return marked
 
 
 def _rows(exploration: Graph) -> Ints:
-    """The ids of the local states of each numbered state."""
+    """Return the ids of the local states of each numbered state."""
     assert exploration.stored is not None
     return exploration.stored.rows[:, : len(exploration.model.component_names)]
 
 
 def _way_within(exploration: Graph, first: Numbers, targets: Ints, wanted: Eventually, inside: Marks, state: int) -> Way:
-    """A path to `state` that includes a state in which `when` holds, and does not reach the goal from there on."""
-    begin = np.flatnonzero(marks(exploration, wanted.when, wanted.id) & inside)
+    """Return a path to `state` that passes a state in which `when` holds, and avoids the goal from there on."""
+    starts = np.flatnonzero(marks(exploration, wanted.when, wanted.id) & inside)
     goal = np.zeros_like(inside)
     goal[state] = True
-    for at in begin.tolist():
-        if at == state:
+    for start in starts.tolist():
+        if start == state:
             return way_to(exploration, state)
-        between = way_between(first, targets, inside, at, goal).tolist()
+        between = way_between(first, targets, inside, start, goal).tolist()
         if between:
-            return way_to(exploration, at) + way_along(exploration, between)
+            return way_to(exploration, start) + way_along(exploration, between)
     raise AssertionError("a state that can be reached cannot be reached")

@@ -1,6 +1,10 @@
-"""The system's local steps, as tables that the compiled search reads.
+"""The memoized transition function of a system, stored as integer arrays that the compiled search reads.
 
-The system is called once for the events of each local state, and once for each message that a local state may receive.
+A *local step* is the reaction of one component, in one local state, to an event or a message: its next state and the messages
+that it sends. The system's Python code is called once for the events of each local state, and once for each message that a
+local state may receive. The tables start empty, and are filled as the search runs into missing entries (learner.py).
+
+This module also decodes steps back into objects, for coverage and refinement checks. compiled/tables.py documents the arrays.
 """
 
 from __future__ import annotations
@@ -69,7 +73,7 @@ class LocalSteps:
         self._step_words.reserve(NOT_ENABLED)
 
     def local_id(self, component: int, state: Hashable) -> int:
-        """The id of a component's local state in a global state, for which the tables have a row."""
+        """Return the id of a component's local state, and prepare the tables for its use in a global state."""
         number = self.ids.local_id(component, state)
         self.ids.name(number)
         self._make_rows()
@@ -80,7 +84,7 @@ class LocalSteps:
         self._part_steps.reserve(len(self.ids.locals) - 1)
 
     def world(self, *, numbered: bool, exact: bool) -> World:
-        """The parameters that the compiled search needs besides the tables."""
+        """Return the parameters that the compiled search needs besides the tables."""
         return World(
             components=len(self._model.component_names),
             images=self.ids.images,
@@ -106,7 +110,7 @@ class LocalSteps:
         return rows
 
     def table(self) -> StepTable:
-        """The current tables, valid until the next call of `learn`."""
+        """Return the current tables, which are valid until the next call of `learn`."""
         ids = self.ids
         return StepTable(
             events=self._events.array,
@@ -128,15 +132,15 @@ class LocalSteps:
 
     # ---- steps
 
-    def learn(self, missing: Sequence[tuple[int, int]], askers: Askers) -> None:
+    def learn(self, missing: Sequence[tuple[int, int]], pool: Askers) -> None:
         """Compute missing steps, given as pairs of a local state and a message, or MISSING for the state's own events."""
-        answers = askers.ask([self._query(local, message) for local, message in missing])
+        results = pool.ask([self._query(local, message) for local, message in missing])
         received = []
-        for (local, message), answer in zip(missing, answers, strict=True):
+        for (local, message), result in zip(missing, results, strict=True):
             if message == MISSING:
-                self._learn_events(local, answer)
+                self._learn_events(local, result)
             else:
-                received.append((local, message, self._learn_receive(local, message, answer.taken)))
+                received.append((local, message, self._learn_receive(local, message, result.taken)))
         self._make_rows()
         self._add_words()
         self._pair_count += len(received)
@@ -152,24 +156,24 @@ class LocalSteps:
         is_called = self.ids.messages[message].message.synchronous
         return self._add(local, step, NO_COST, RECEIVE, is_called=is_called)
 
-    def _learn_events(self, local: int, answer: Answer) -> None:
+    def _learn_events(self, local: int, result: Answer) -> None:
         component, _ = self.ids.locals[local]
         self.ids.name(local)
         added = [
-            self._add(local, step, self.budgets.event_cost(event.name, event.costs), event.name) for event, step in answer.own
+            self._add(local, step, self.budgets.event_cost(event.name, event.costs), event.name) for event, step in result.own
         ]
         steps = [number for number in added if number != NOT_ENABLED]
         if len(steps) > EVENTS_MAX:
             raise ValueError(f"{len(steps)} events in one local state: expected at most {EVENTS_MAX}")
-        own_parts = [(part, event) for part, (concerned, event) in enumerate(self.parts) if concerned == component]
-        for (part, event), step in zip(own_parts, answer.parts, strict=True):
+        own_parts = [(part, event) for part, (participant, event) in enumerate(self.parts) if participant == component]
+        for (part, event), step in zip(own_parts, result.parts, strict=True):
             self._part_steps.array[local, part] = self._add(local, step, NO_COST, event.name)
         self._events.array[local] = len(self._event_steps), len(steps)
         for number in steps:
             self._event_steps.append(number)
 
     def _add(self, local: int, step: Step | None, cost: int, kind: str, *, is_called: bool = False) -> int:
-        """Number a step from a local state. `is_called`: it belongs to a chain of steps, as that for a synchronous message."""
+        """Add a step from a local state, and return its number. A step `is_called` if it receives a synchronous message."""
         self.computed += 1
         if step is None:
             return NOT_ENABLED
@@ -180,6 +184,7 @@ class LocalSteps:
             raise ValueError(f"{len(step.sends)} messages in one step: expected at most {SENDS_MAX}")
         number = len(self._steps)
         component = self.ids.locals[local][0]
+        # A simple step is a whole action, whose effect on the fingerprint can be computed without building the new row.
         simple = self._model.network is not Network.FIFO and not any(message.synchronous for message in step.sends)
         simple &= kind != RECEIVE or cost == NO_COST  # only chains of steps look at the cost of receiving
         state = local if step.state is self.ids.states[local] else self.ids.local_id(component, step.state)
@@ -193,6 +198,7 @@ class LocalSteps:
         return number
 
     def _cuts(self, step: Step) -> int:
+        """Return the components to which a step breaks the connections, as a bit set."""
         if not step.cuts:
             return 0
         if self._model.network is not Network.FIFO or max(step.cuts) >= CUTS_MAX:
@@ -200,14 +206,14 @@ class LocalSteps:
         return sum(1 << other for other in set(step.cuts))
 
     def _send(self, component: int, sends: tuple[Message, ...]) -> list[int]:
-        """The ids of the messages. Kept messages are listed once, calls as often as they are made."""
+        """Return the ids of sent messages. A network that keeps messages is a set, so there only synchronous ones may repeat."""
         numbers = [self.ids.message_id(component, message) for message in sends]
         if self._model.network is not Network.KEPT:
             return numbers
         return [number for at, number in enumerate(numbers) if sends[at].synchronous or number not in numbers[:at]]
 
     def _add_words(self) -> None:
-        """Compute the words of the new steps."""
+        """Compute the hash values that the new steps contribute to fingerprints."""
         first = len(self._step_words)
         last = len(self._steps)
         if first < last:
@@ -219,7 +225,7 @@ class LocalSteps:
     # ---- export and restore
 
     def export(self) -> Saved:
-        """All known steps."""
+        """Return all known steps, for the disk cache or a checkpoint."""
         arrays = {name: growing.filled for name, growing in self._growing().items()}
         arrays |= {"keys": self._pairs.keys, "values": self._pairs.values}
         values = {**self.ids.export(), "kinds": self.kinds, "pairs": self._pair_count, "computed": self.computed}
@@ -231,10 +237,13 @@ class LocalSteps:
         arrays, values = saved
         for name, growing in self._growing().items():
             growing.restore(arrays[name])
-        self._pairs.keys, self._pairs.values = np.array(arrays["keys"]), np.array(arrays["values"])
+        self._pairs.keys = np.array(arrays["keys"])
+        self._pairs.values = np.array(arrays["values"])
         self.ids.restore(values)
         self.budgets.restore(values["costs"])
-        self.kinds, self._pair_count, self.computed = values["kinds"], values["pairs"], values["computed"]
+        self.kinds = values["kinds"]
+        self._pair_count = values["pairs"]
+        self.computed = values["computed"]
 
     def _growing(self) -> dict[str, Growing]:
         everything = vars(self.ids) | vars(self)
@@ -243,18 +252,21 @@ class LocalSteps:
     # ---- decoding
 
     def taken_steps(self, taken: Numbers) -> Iterator[Transition]:
-        """Each step that was taken at least once; `taken` has the counts by number. Events have only their name.
+        """Yield each step that was taken at least once. `taken` has the counts by number. Events have only their name.
 
         Joint events are counted as a whole, so every enabled part of them is included.
         """
-        for local, (begin, count) in enumerate(self._events.filled.tolist()):
-            for number in self._event_steps.array[begin : begin + count].tolist() if begin != MISSING else ():
+        for local, (start, count) in enumerate(self._events.filled.tolist()):
+            if start == MISSING:
+                continue
+            for number in self._event_steps.array[start : start + count].tolist():
                 yield from self._if_taken(taken, local, Event(self.kinds[number][0]), number)
-            for number in self._part_steps.array[local, : len(self.parts)].tolist() if begin != MISSING else ():
+            for number in self._part_steps.array[local, : len(self.parts)].tolist():
                 if number != NOT_ENABLED and self._steps.array[number, COST] == NO_COST:
                     yield self._taken(local, Event(self.kinds[number][0]), number)
         for key, number in zip(self._pairs.keys.tolist(), self._pairs.values.tolist(), strict=True):
             if key:
+                # This is the inverse of `pair_key` in compiled/hashing.py.
                 message = self.ids.messages[(key & 0xFFFFFFFF) - 1].message
                 yield from self._if_taken(taken, (key >> 32) - 1, message, number)
 
@@ -268,26 +280,29 @@ class LocalSteps:
 
     def _taken(self, local: int, cause: Event | Message, number: int) -> Transition:
         component, before = self.ids.locals[local]
-        state, sends, sent, *_, cuts = self._steps.array[number].tolist()
-        messages = [self.ids.messages[each].message for each in self._sends.array[sends : sends + sent].tolist()]
-        broken = tuple([other for other in range(cuts.bit_length()) if cuts >> other & 1])
-        return component, before, cause, Step(self.ids.states[state], tuple(messages), self.kinds[number][1], broken)
+        state, first_sent, sent_count, *_, cuts = self._steps.array[number].tolist()
+        messages = [
+            self.ids.messages[message_id].message
+            for message_id in self._sends.array[first_sent : first_sent + sent_count].tolist()
+        ]
+        disconnected = tuple([other for other in range(cuts.bit_length()) if cuts >> other & 1])
+        return component, before, cause, Step(self.ids.states[state], tuple(messages), self.kinds[number][1], disconnected)
 
     def costs(self, via: Ints) -> Ints:
-        """The cost of each edge, by its `via` (tables.py)."""
-        found = np.zeros(len(via), np.int32)
-        of_step = (via >= 0) & (via < VIA_DROP)
-        found[of_step] = self._steps.array[via[of_step], COST]
-        found[via == VIA_DROP] = self.budgets.cost_of(DROP)
-        found[via == VIA_DUPLICATE] = self.budgets.cost_of(DUPLICATE)
-        joint = via >= VIA_JOINT
-        found[joint] = self._joint()[via[joint] - VIA_JOINT, -1]
-        return found
+        """Return the cost of each edge, given its label `via` (compiled/tables.py)."""
+        costs = np.zeros(len(via), np.int32)
+        is_step = (via >= 0) & (via < VIA_DROP)
+        costs[is_step] = self._steps.array[via[is_step], COST]
+        costs[via == VIA_DROP] = self.budgets.cost_of(DROP)
+        costs[via == VIA_DUPLICATE] = self.budgets.cost_of(DUPLICATE)
+        is_joint = via >= VIA_JOINT
+        costs[is_joint] = self._joint()[via[is_joint] - VIA_JOINT, -1]
+        return costs
 
     def kind(self, via: int) -> Hashable:
-        """The kind of an edge: a message, the name of a joint event, or a component and the name of its event.
+        """Return the kind of an edge: a message, the name of a joint event, or a component and the name of its event.
 
-        None if the network drops or duplicates a message.
+        The kind is None if the network drops or duplicates a message.
         """
         if via < 0:
             return self.ids.messages[-1 - via]
@@ -298,17 +313,17 @@ class LocalSteps:
         return int(self._steps.array[via, COMPONENT]), self.kinds[via][0]
 
     def most_sent(self) -> int:
-        """The greatest number of messages that one of the known steps puts in flight."""
+        """Return the greatest number of messages that one of the known steps puts in flight."""
         sent = np.cumsum([0, *(self.ids.synchronous.array[self._sends.filled] == 0)])
         first, count = self._steps.filled[1:, [FIRST_SENT, SENT_COUNT]].T
         return int((sent[first + count] - sent[first]).max(initial=0))
 
     def endless(self, step: int) -> ValueError:
-        """The error of an action that begins with this step, and has more steps than `chain_max`."""
+        """Return the error for an action that starts with this step, and has more steps than `chain_max`."""
         return endless(self._model, int(self._steps.array[step, COMPONENT]), self.kinds[step][0])
 
     def coverage(self, taken: Numbers) -> tuple[Counter[str], Counter[str]]:
-        """The number of times that each kind of event and each label was taken, including those never taken."""
+        """Count how often each kind of event and each label was taken, including those that never were."""
         events: Counter[str] = Counter({kind: 0 for kind, _ in self.kinds[1:]})
         labels: Counter[str] = Counter(dict.fromkeys(self._model.labels, 0))
         for (kind, named), count in zip(self.kinds[1:], taken[1:].tolist(), strict=False):

@@ -1,7 +1,11 @@
-"""Numbers for local states and messages, and the 64-bit words that represent them in fingerprints.
+"""Interns the local states and messages of a model as integer ids, and gives each a 64-bit hash value, its *word*.
 
-Under symmetry, the renamed images of every local state and message are numbered, too, so that the words of all images are
-known.
+The compiled search works on these ids alone. The fingerprint of a global state is computed from the sum of the words of its
+parts, so a step can update it incrementally.
+
+Under symmetry reduction, a value has one *image* for each permutation of the interchangeable components: the same value with
+the components renamed. All images are interned together, so that the search can compute the sum for every permutation and use
+the least.
 """
 
 from __future__ import annotations
@@ -52,7 +56,7 @@ class Numbering:
         return self._locals.values
 
     def local_id(self, component: int, state: Hashable) -> int:
-        """The id of a component's local state."""
+        """Return the id of a component's local state."""
         number = self._locals.number((component, state))
         if number == len(self.states):
             self.states.append(state)
@@ -60,7 +64,7 @@ class Numbering:
         return number
 
     def message_id(self, sender: int, message: Message) -> int:
-        """The id of a message that this component sends."""
+        """Return the id of a message that this component sends."""
         keeps_order = self._model.network is Network.FIFO and not message.synchronous
         sender = sender if keeps_order else ANYBODY
         known = self._messages.get((message, sender))
@@ -109,14 +113,14 @@ class Numbering:
     def _set_words(self, words: Growing, images: list[int], word_of: Any) -> None:
         """Set the row of words of each image. `images` are in the order of the permutations."""
         words.reserve(max(images))
-        own = [word_of(np.int64(image)) for image in images]
-        for at, image in enumerate(images):
-            words.array[image] = [own[self._composed[after][at]] for after in range(len(images))]
+        own_words = [word_of(np.int64(image)) for image in images]
+        for index, image in enumerate(images):
+            words.array[image] = [own_words[self._composed[after][index]] for after in range(len(images))]
 
     # ---- export and restore
 
     def export(self) -> dict[str, list[Any]]:
-        """The numbered values."""
+        """Return the interned values, for saving."""
         return {"locals": self.locals, "messages": self.messages}
 
     def restore(self, values: Mapping[str, list[Any]]) -> None:
@@ -128,20 +132,18 @@ class Numbering:
 
 
 def renamings(model: Model) -> list[Permutation]:
-    """The new number of every component, for each way to permute the interchangeable blocks; the identity is first."""
+    """Return all permutations of the interchangeable blocks, the identity first. Each has the new number of every component."""
     groups = () if model.symmetry is None else model.symmetry.groups
     found = []
     for orders in product(*map(permutations, groups)):
-        renamed = {
-            old: new
-            for group, order in zip(groups, orders, strict=True)
-            for block, place in zip(group, order, strict=True)
-            for old, new in zip(block, place, strict=True)
-        }
+        renamed: dict[int, int] = {}
+        for group, order in zip(groups, orders, strict=True):
+            for block, replacement in zip(group, order, strict=True):
+                renamed.update(zip(block, replacement, strict=True))
         found.append(tuple(renamed.get(component, component) for component in range(len(model.component_names))))
     return found
 
 
 def compose(second: Permutation, first: Permutation) -> Permutation:
-    """The permutation that has the effect of both."""
+    """Return the permutation that applies `first` and then `second`."""
     return tuple(second[component] for component in first)

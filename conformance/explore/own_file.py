@@ -1,4 +1,8 @@
-"""Imports a Python file of the user's with the modules of its folder, and explains the exceptions that it raises."""
+"""Imports a user's Python file, as in `kubeproof explore --model FILE.py`, and reports its errors as invalid input.
+
+The file may import other modules from its own folder, as if it were run as a script. All of them are unloaded afterwards. An
+exception in the user's code becomes one line with their file and line number, instead of an internal error of kubeproof.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ MODULE = "kubeproof_own_model"
 """The file's name as a module, so that a file called queue.py hides no other module."""
 ENGINE = Path(saving.__file__).parent
 SHOWN = 200
-"""Characters of a value or an error that a message shows."""
+"""The maximum number of characters of a value or an error in a message."""
 
 
 class File:
@@ -32,7 +36,7 @@ class File:
 
     @contextmanager
     def imported(self) -> Iterator[ModuleType]:
-        """Import the file with the module search path of `python FILE.py`. Its modules are forgotten in the end."""
+        """Import the file with the module search path of `python FILE.py`, and unload its modules on exit."""
         self._others = {name for name in sys.modules if "." not in name}
         folder = str(self.path.parent)
         search_path = sys.path[:]
@@ -80,15 +84,15 @@ class File:
         return {name: module for name, module in loaded.items() if name.partition(".")[0] in ours}
 
     def _is_here(self, module: ModuleType) -> bool:
-        places = [*getattr(module, "__path__", ()), getattr(module, "__file__", None)]
-        return any(Path(place).parent == self.path.parent for place in places if place)
+        locations = [*getattr(module, "__path__", ()), getattr(module, "__file__", None)]
+        return any(Path(location).parent == self.path.parent for location in locations if location)
 
     def _files(self) -> set[Path]:
         return {Path(module.__file__) for module in self._modules().values() if module.__file__}
 
     def modules(self) -> list[Path]:
-        """Return the files of these modules, and of those beside them, which a function may import later."""
-        return sorted({beside for file in self._files() for beside in file.parent.glob("*.py")})
+        """Return the files of the user's loaded modules, and their siblings, which a function may import later."""
+        return sorted({sibling for file in self._files() for sibling in file.parent.glob("*.py")})
 
     def explained(self, error: BaseException, where: str = "") -> BaseException:
         """Return InvalidInput with the user's line that raised this, or the error itself if it is not from the user's file."""
@@ -101,6 +105,7 @@ class File:
             if path in files or path.parent == self.path.parent:  # a module that cannot be imported is not loaded
                 what = ": ".join(filter(None, (where, type(error).__name__, shortened(error))))
                 return self.wrong(what, path, frame.lineno)
+        # The explorer raises these when a model breaks its contract, for example with a property that returns no bool.
         if isinstance(error, ValueError | AssertionError) and frames and ENGINE in Path(frames[-1].filename).parents:
             return self.wrong(shortened(error))
         return error

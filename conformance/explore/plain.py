@@ -1,6 +1,10 @@
-"""The plain semantics of a model: whole states and their successors, without any table.
+"""The reference semantics of a model in plain Python: global states, and the successors of each.
 
-It is the reference for the explorer: tests compare the two, and every counterexample is replayed here, step by step.
+This module defines how events, message delivery, synchronous calls, budgets and bounds work. `moves` lists what could happen
+next in a state, and `take` applies one move by calling the system directly, without any cached table.
+
+It is the oracle for the compiled search: tests compare the two, and every counterexample is replayed here step by step. Random
+walks (walks.py) and the graphs of small models (state_graph.py) run on it, too.
 """
 
 from __future__ import annotations
@@ -92,32 +96,34 @@ Reached = tuple[Action, GlobalState]
 
 
 def same(one: Local, other: Local) -> bool:
-    """Whether two values are equal and have the same types at every depth: True differs from 1, and Read(1) from Delete(1)."""
+    """Return whether two values are equal and have the same types at every depth, unlike True and 1, or Read(1) and Delete(1)."""
     return one is other or (one == other and same_types(one, other))
 
 
 def _same_messages(one: tuple[UnderWay, ...], other: tuple[UnderWay, ...]) -> bool:
-    """Whether messages are equal: on FIFO links in order, elsewhere in any order, as equal sets may print differently."""
-    return one == other or (all(each.sender == ANYBODY for each in one) and Counter(one) == Counter(other))
+    """Compare messages in flight: on FIFO links in order, elsewhere in any order, as equal sets may print differently."""
+    return one == other or (all(message.sender == ANYBODY for message in one) and Counter(one) == Counter(other))
 
 
 def first_state(model: Model) -> GlobalState:
-    """The initial state of the system."""
+    """Return the initial state of the system."""
     return GlobalState(tuple(model.system.initial()), (), tuple(model.budgets.values()))
 
 
 def successors(model: Model, state: GlobalState) -> Iterator[tuple[Action, GlobalState]]:
-    """All enabled actions with the states that they lead to, within the bounds."""
-    yield from (each for each in all_successors(model, state) if is_inside(model, each[1]))
+    """Yield all enabled actions within the bounds, with the states that they lead to."""
+    for action, successor in all_successors(model, state):
+        if is_inside(model, successor):
+            yield action, successor
 
 
 def is_inside(model: Model, state: GlobalState) -> bool:
-    """Whether the number of messages in flight is within the bounds."""
+    """Return whether the number of messages in flight is within the bounds."""
     return _exceeded(model, state) is None
 
 
 def _exceeded(model: Model, state: GlobalState) -> str | None:
-    """The bound of the network that a state exceeds."""
+    """Return the name of the network's bound that a state exceeds, if any."""
     if len(state.messages) > model.messages_max:
         return MESSAGES
     if model.link_max is not None and any(count > model.link_max for count in Counter(map(_link, state.messages)).values()):
@@ -126,28 +132,28 @@ def _exceeded(model: Model, state: GlobalState) -> str | None:
 
 
 def all_successors(model: Model, state: GlobalState) -> Iterator[tuple[Action, GlobalState]]:
-    """All enabled actions with the states that they lead to, even those with too many messages in flight."""
+    """Yield all enabled actions with the states that they lead to, even those with too many messages in flight."""
     for move in moves(model, state):
         if (reached := take(model, state, move)) is not None:
             yield reached
 
 
 def moves(model: Model, state: GlobalState) -> Iterator[Move]:
-    """Candidates for the next action; `take` returns None for those that are disabled."""
+    """Yield the candidates for the next action. `take` returns None for those that are disabled."""
     for component, local in enumerate(state.locals):
         for event in model.system.events(component, local):
             yield Move(event.name, ((component, event),), None, event.costs)
     for joint in model.joint_events:
         yield Move(joint.name, tuple(parts(joint)), None, joint.costs)
-    for under_way in _deliverable(model, state):
-        yield Move(RECEIVE, (), under_way)
+    for in_flight in _deliverable(model, state):
+        yield Move(RECEIVE, (), in_flight)
         for name in (DROP, DUPLICATE):
             if name in model.budgets:
-                yield Move(_NETWORK[name], (), under_way, name)
+                yield Move(_NETWORK[name], (), in_flight, name)
 
 
 def take(model: Model, state: GlobalState, move: Move) -> Reached | None:
-    """Apply a move, even if too many messages are in flight then. None if it is disabled, or dropped by another bound."""
+    """Apply a move, even if it puts too many messages in flight. Returns None if it is disabled, or dropped by another bound."""
     reached = _applied(model, state, move)
     return None if isinstance(reached, str) else reached
 
@@ -155,10 +161,13 @@ def take(model: Model, state: GlobalState, move: Move) -> Reached | None:
 def attempt(model: Model, state: GlobalState, move: Move) -> Reached | str | None:
     """Apply a move within the bounds. Returns the name of the bound or budget that drops it, None if it is disabled."""
     reached = _applied(model, state, move)
-    return _exceeded(model, reached[1]) or reached if isinstance(reached, tuple) else reached
+    if not isinstance(reached, tuple):
+        return reached
+    return _exceeded(model, reached[1]) or reached
 
 
 def _applied(model: Model, state: GlobalState, move: Move) -> Reached | str | None:
+    """Apply a move. Here and in the helpers, a string names the bound or budget that drops it, and None means disabled."""
     budgets = _spend(model, state.budgets, move)
     if move.under_way is None:
         return _happens(model, state, move, budgets)
@@ -168,15 +177,15 @@ def _applied(model: Model, state: GlobalState, move: Move) -> Reached | str | No
 
 
 def parts(joint: JointEvent) -> list[tuple[int, Event]]:
-    """The components that take part, with their events."""
+    """Return the components that take part in a joint event, each with its own event."""
     return [(component, event) for component, event in enumerate(joint.parts) if event is not None]
 
 
 def broken(model: Model, state: GlobalState) -> Property | None:
-    """The first property that does not hold in a state."""
-    for each in model.always:
-        if any(has_result(each, False, [*combinations(state.locals, size_of(each, len(state.locals)))])):
-            return each
+    """Return the first invariant that does not hold in a state, if any."""
+    for invariant in model.always:
+        if any(has_result(invariant, False, [*combinations(state.locals, size_of(invariant, len(state.locals)))])):
+            return invariant
     return None
 
 
@@ -193,58 +202,58 @@ def _happens(model: Model, state: GlobalState, move: Move, budgets: Budgets | st
 
 
 def _beyond(model: Model, name: str, taken: Iterable[Taken]) -> str | None:
-    """The bound that the first of these steps is beyond."""
-    bound = next((each.step.beyond for each in taken if each.step.beyond is not None), None)
+    """Return the first bound that one of these steps exceeds, if any."""
+    bound = next((local_step.step.beyond for local_step in taken if local_step.step.beyond is not None), None)
     if bound not in (None, MESSAGES, LINK, *model.bounds):
         raise unknown_bound(name, str(bound))
     return bound
 
 
-def _arrives(model: Model, state: GlobalState, under_way: UnderWay) -> Reached | str | None:
-    message = under_way.message
+def _arrives(model: Model, state: GlobalState, in_flight: UnderWay) -> Reached | str | None:
+    message = in_flight.message
     step = model.system.receive(message.to, state.locals[message.to], message)
     if step is None:
         return None
-    left = state if model.network is Network.KEPT else state._replace(messages=_without(state.messages, under_way))
+    remaining = state if model.network is Network.KEPT else state._replace(messages=_without(state.messages, in_flight))
     taken = [Taken(message.to, message, step)]
-    return _beyond(model, RECEIVE, taken) or _reached(model, left, RECEIVE, message, taken, state.budgets)
+    return _beyond(model, RECEIVE, taken) or _reached(model, remaining, RECEIVE, message, taken, state.budgets)
 
 
-def _lost_or_doubled(state: GlobalState, name: str, under_way: UnderWay, budgets: Budgets) -> tuple[Action, GlobalState]:
-    at = state.messages.index(under_way)
-    doubled = (*state.messages[:at], under_way, *state.messages[at:])
-    messages = _without(state.messages, under_way) if name == _NETWORK[DROP] else doubled
-    return Action(name, under_way.message, ()), GlobalState(state.locals, messages, budgets)
+def _lost_or_doubled(state: GlobalState, name: str, in_flight: UnderWay, budgets: Budgets) -> tuple[Action, GlobalState]:
+    index = state.messages.index(in_flight)
+    doubled = (*state.messages[:index], in_flight, *state.messages[index:])
+    messages = _without(state.messages, in_flight) if name == _NETWORK[DROP] else doubled
+    return Action(name, in_flight.message, ()), GlobalState(state.locals, messages, budgets)
 
 
 def _deliverable(model: Model, state: GlobalState) -> Iterable[UnderWay]:
-    """Each message that may be delivered next, once: on FIFO links the oldest."""
+    """Return the distinct messages that may be delivered next. On a FIFO link that is only the oldest."""
     if model.network is not Network.FIFO:
         return dict.fromkeys(state.messages)
     oldest: dict[tuple[int, int], UnderWay] = {}
-    for each in state.messages:
-        oldest.setdefault(_link(each), each)
+    for message in state.messages:
+        oldest.setdefault(_link(message), message)
     return oldest.values()
 
 
-def _link(under_way: UnderWay) -> tuple[int, int]:
-    return under_way.sender, under_way.message.to
+def _link(in_flight: UnderWay) -> tuple[int, int]:
+    return in_flight.sender, in_flight.message.to
 
 
 def _reached(
     model: Model, state: GlobalState, name: str, message: Message | None, taken: list[Taken], budgets: Budgets
 ) -> Reached | str | None:
-    """The state after these local steps and all that follow from synchronous messages; None if one of those is not accepted."""
+    """Apply these local steps and all that their synchronous messages cause. Returns None if a receiver rejects one."""
     locals_ = list(state.locals)
-    for each in taken:
-        locals_[each.component] = each.step.state
-        state = _cut(state, each)
-    waiting = deque([(each.component, sent) for each in taken for sent in each.step.sends])
-    put_under_way = []
+    for local_step in taken:
+        locals_[local_step.component] = local_step.step.state
+        state = _cut(state, local_step)
+    waiting = deque([(local_step.component, sent) for local_step in taken for sent in local_step.step.sends])
+    newly_in_flight = []
     while waiting:
         sender, sent = waiting.popleft()
         if not sent.synchronous:
-            put_under_way.append(UnderWay(sent, sender if model.network is Network.FIFO else ANYBODY))
+            newly_in_flight.append(UnderWay(sent, sender if model.network is Network.FIFO else ANYBODY))
             continue
         step = model.system.receive(sent.to, locals_[sent.to], sent)
         if step is None:
@@ -257,45 +266,48 @@ def _reached(
         locals_[sent.to] = step.state
         state = _cut(state, taken[-1])
         waiting += [(sent.to, further) for further in step.sends]
-    return Action(name, message, tuple(taken)), GlobalState(tuple(locals_), _together(model, state, put_under_way), budgets)
+    return Action(name, message, tuple(taken)), GlobalState(tuple(locals_), _together(model, state, newly_in_flight), budgets)
 
 
 def endless(model: Model, component: int, event: str) -> ValueError:
-    """The error of an action that has more local steps than `chain_max`."""
+    """Return the error for an action that has more local steps than `chain_max`."""
     cause = f"{model.component_names[component]}, {event}: {model.chain_max} local steps in one"
     return ValueError(f"{cause}: expected that synchronous messages come to an end, or a greater chain_max")
 
 
 def unknown_budget(event: str, name: str) -> ValueError:
-    """The error of an event that costs a budget which the model does not have."""
+    """Return the error for an event that takes from a budget which the model does not have."""
     return ValueError(f"event {event} costs {name!r}, and the model has no budget of that name")
 
 
 def unknown_bound(event: str, name: str) -> ValueError:
-    """The error of a step beyond a bound which the model does not have."""
+    """Return the error for a step beyond a bound which the model does not have."""
     return ValueError(f"a step of {event} is beyond {name!r}, and the model has no bound of that name")
 
 
 def _cut(state: GlobalState, taken: Taken) -> GlobalState:
-    """The state without the messages in flight on connections that a step breaks."""
+    """Remove the messages in flight on the connections that a step breaks."""
     broken = {link for other in taken.step.cuts for link in ((taken.component, other), (other, taken.component))}
-    return state._replace(messages=tuple(each for each in state.messages if _link(each) not in broken)) if broken else state
+    if not broken:
+        return state
+    return state._replace(messages=tuple(message for message in state.messages if _link(message) not in broken))
 
 
 def _together(model: Model, state: GlobalState, sent: list[UnderWay]) -> tuple[UnderWay, ...]:
+    """Return the messages in flight including the `sent` ones, in canonical order."""
     if model.network is Network.KEPT:
-        sent = [each for each in dict.fromkeys(sent) if each not in state.messages]
+        sent = [message for message in dict.fromkeys(sent) if message not in state.messages]
     key = _link if model.network is Network.FIFO else repr
     return tuple(sorted((*state.messages, *sent), key=key))  # sorting is stable: on a link the newest comes last
 
 
-def _without(messages: tuple[UnderWay, ...], under_way: UnderWay) -> tuple[UnderWay, ...]:
-    at = messages.index(under_way)
-    return messages[:at] + messages[at + 1 :]
+def _without(messages: tuple[UnderWay, ...], in_flight: UnderWay) -> tuple[UnderWay, ...]:
+    index = messages.index(in_flight)
+    return messages[:index] + messages[index + 1 :]
 
 
 def _spend(model: Model, budgets: Budgets, move: Move) -> Budgets | str:
-    """The budgets after a move, or the name of one that is used up."""
+    """Return the budgets after a move, or the name of one that is exhausted."""
     for name in budgets_of(move.costs):
         if name not in model.budgets:
             raise unknown_budget(move.name, name)
@@ -306,9 +318,9 @@ def _spend(model: Model, budgets: Budgets, move: Move) -> Budgets | str:
     return budgets
 
 
-def less(budgets: Budgets, place: int) -> Budgets | None:
-    """The budgets after one is taken from the budget at `place`; None if it is used up."""
-    left = budgets[place]
+def less(budgets: Budgets, position: int) -> Budgets | None:
+    """Return the budgets with the one at `position` reduced by one, or None if it is exhausted."""
+    left = budgets[position]
     if left is None:
         return budgets
-    return (*budgets[:place], left - 1, *budgets[place + 1 :]) if left else None
+    return (*budgets[:position], left - 1, *budgets[position + 1 :]) if left else None

@@ -1,4 +1,8 @@
-"""A line on the terminal that shows the progress of a search."""
+"""The live progress line that `kubeproof explore` shows on a terminal.
+
+The total number of states is unknown in advance. Once the levels of the breadth-first search start to shrink, the line includes
+an estimate of the remaining states and time.
+"""
 
 from __future__ import annotations
 
@@ -24,14 +28,14 @@ def progress_line(stream: TextIO | None = None) -> Iterator[Callable[[Exploratio
     if not stream.isatty():
         yield None
         return
-    begun = last = time.monotonic()
+    started = last = time.monotonic()
 
     def show(exploration: Exploration) -> None:
         nonlocal last
         now = time.monotonic()
         if now - last >= EVERY_S:
             last = now
-            rewrite_line(stream, line(exploration.statistics, now - begun))
+            rewrite_line(stream, line(exploration.statistics, now - started))
 
     try:
         yield show
@@ -39,15 +43,15 @@ def progress_line(stream: TextIO | None = None) -> Iterator[Callable[[Exploratio
         rewrite_line(stream, "")
 
 
-def line(found: Statistics, seconds: float) -> str:
-    """The progress of a search after this many seconds."""
-    rate = found.distinct / seconds
-    known = f"{found.distinct:,} states, {rate:,.0f}/s, depth {found.depth}, {resident_mb():,.0f} MB"
-    return known + _outlook(found.levels, rate)
+def line(statistics: Statistics, seconds: float) -> str:
+    """Describe the progress of a search after this many seconds."""
+    rate = statistics.distinct / seconds
+    summary = f"{statistics.distinct:,} states, {rate:,.0f}/s, depth {statistics.depth}, {resident_mb():,.0f} MB"
+    return summary + _outlook(statistics.levels, rate)
 
 
 def _outlook(levels: Sequence[int], rate: float) -> str:
-    """An estimate of the remaining states: none while levels grow, then the rest of a geometric series."""
+    """Estimate the remaining states as a geometric series, once the last levels have shrunk."""
     if len(levels) < 3 or not levels[-3] > levels[-2] > levels[-1] > 0:
         return ", levels still grow"
     ratio = levels[-1] / levels[-2]

@@ -1,7 +1,11 @@
-"""Saves arrays and values in a folder, which is complete even if the process is killed: it is written first, then renamed.
+"""The on-disk format of checkpoints (checkpoint.py) and of cached local steps (known_steps.py).
 
-Values are immutable objects of the program itself. Reading creates no other objects: a file can name classes of the program,
-but cannot contain code.
+A folder has one `.npy` file for each array, and one pickle with all other values. It is written under a temporary name and then
+renamed, so it is complete even if the process is killed. `key_of` computes the digest that tells whether saved data still
+matches the code.
+
+The pickled values are immutable objects of kubeproof or of the user's model. A restricted unpickler creates no others: a file
+can name such classes, but cannot contain code.
 """
 
 from __future__ import annotations
@@ -24,7 +28,7 @@ from kubeproof.conformance.explore.dependencies import ENGINE, PACKAGE, files_of
 from kubeproof.conformance.run.verdict import InvalidInput
 
 FORMAT = (ENGINE / "local_steps.py", *(ENGINE / "compiled").glob("*.py"))
-"""What writes and reads the saved steps."""
+"""The source files that determine the format of saved steps."""
 VALUES = "values"
 ALLOWED = {("fractions", "Fraction"), ("builtins", "frozenset"), ("collections", "Counter")}
 own_modules: set[str] = set()
@@ -39,10 +43,10 @@ class Saved(NamedTuple):
 
 
 def key_of(code: Iterable[Path], *parts: object) -> str:
-    """A digest of the arguments, and of everything that this code may run, since another version may have other local steps.
+    """Return a digest of the arguments and of all that this code may run, since another version may have other local steps.
 
-    A user's `code` has just been imported. If another file has changed since its import, nobody knows what runs, and the key is
-    that of nothing.
+    A user's `code` has just been imported. Any other file that has changed since its import may differ from the code that runs,
+    so the key is then made random, and matches nothing.
     """
     digest = sha256(repr(parts).encode())
     code = [*code]
@@ -78,9 +82,9 @@ def write(folder: Path, saved: Saved) -> None:
 
 
 def recover(folder: Path) -> None:
-    """Repair what a killed `write` has left: the folder before it is whole, everything else is removed.
+    """Clean up after a `write` that was killed: keep the last complete folder, and remove the temporary ones.
 
-    Only for a folder that no other process writes.
+    No other process may be writing this folder.
     """
     for old in folder.parent.glob(f".{folder.name}-*-old"):
         if not folder.exists():  # it was renamed, and the new one not yet

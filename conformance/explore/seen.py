@@ -1,8 +1,12 @@
-"""The fingerprints of all states seen so far, in a table with a high load factor once it is large.
+"""The set of visited states of the search: a hash table of their 64-bit fingerprints.
 
-A fingerprint is in the cache line that its value is proportional to, or if that is full, further behind. Lines are therefore in
-ascending order except for such collisions. Growing keeps that order: the new table is filled from front to back, while the old
-one is released piece by piece.
+The table has an entry for every state, so once it is large it trades speed for memory: it gets a high load factor, grows in
+smaller steps, and finally stores *shortened* fingerprints of 5 bytes, whose position implies the rest. This module allocates
+and resizes the table; lookup and insertion are in compiled/seen.py.
+
+A fingerprint is in the cache line whose position is proportional to its value or, if that line is full, in a later one. Lines
+are therefore in ascending order except for such collisions. Resizing uses that: the new table is filled from front to back,
+while the old one is freed piece by piece.
 """
 
 from __future__ import annotations
@@ -29,17 +33,21 @@ GROWTH = 4.0
 GROWTH_LARGE = 1.5
 GROWTH_SHORT = 1.25
 SHORT_FROM = 5 << 25
-"""The number of slots (1.25 GiB) from which on fingerprints are shortened: their lines must be at least LINES_MIN."""
+"""The number of slots (1.25 GiB) from which on fingerprints are shortened. That needs at least LINES_MIN lines."""
 LINES_MIN = -(-(1 << 32) // 255)
 REST = 1.55
-"""Slots for each line for the fingerprints that find it full. If as many come as fit, spread at random, these are 1.37."""
+"""The slots reserved for fingerprints whose line is full. A table at full capacity needs 1.37 per line on average."""
 COPIED_AT_ONCE = 1 << 20
 HUGE_PAGE = 1 << 21
 
 
 def grown(slots: int) -> int:
-    """The next size of a table with so many slots. Copying takes less time if it grows more, and memory if it grows less."""
-    return int(slots * (GROWTH if slots < LARGE else GROWTH_LARGE if slots < SHORT_FROM else GROWTH_SHORT))
+    """Return the next size of a table. Large steps save time for copying, and small ones save memory."""
+    if slots < LARGE:
+        return int(slots * GROWTH)
+    if slots < SHORT_FROM:
+        return int(slots * GROWTH_LARGE)
+    return int(slots * GROWTH_SHORT)
 
 
 class Seen:
@@ -49,7 +57,7 @@ class Seen:
     """
 
     def __init__(self, *, numbered: bool = False, states: int = 0) -> None:
-        """Start with an empty table in which so many states fit."""
+        """Start with an empty table that has capacity for this many states."""
         self._is_numbered = numbered
         slots = SLOTS_MIN
         while slots * LOAD_MAX <= states:
@@ -57,38 +65,41 @@ class Seen:
         self._make(slots)
 
     def _make(self, slots: int) -> None:
-        """Begin with an empty table in the memory of so many slots."""
+        """Allocate an empty table that takes the memory of this many slots."""
         lines = 0
         if slots >= SHORT_FROM and not self._is_numbered:
             lines = max(int(slots / (LINE + REST)), LINES_MIN)
             slots = int(lines * REST)
         self._memory = _Memory(slots + OVERHANG), _Memory(lines * LINE)
-        self.table = Fingerprints(*(each.words for each in self._memory))
+        self.table = Fingerprints(*(memory.words for memory in self._memory))
         self.numbers: Ints = np.empty(slots + OVERHANG if self._is_numbered else 0, np.int32)
 
     def restore(self, table: Fingerprints, numbers: Ints) -> None:
         """Load a saved `table` and `numbers`."""
         self._memory = _Memory(len(table.words)), _Memory(len(table.lines))
-        self.table = Fingerprints(*(each.words for each in self._memory))
+        self.table = Fingerprints(*(memory.words for memory in self._memory))
         for words, saved in zip(self.table, table, strict=True):
             words[:] = saved
         self.numbers = np.array(numbers)
 
     @property
     def room(self) -> int:
-        """So many states fit into the table."""
+        """The number of states that fit into the table."""
         if len(self.table.lines):
             return len(self.table.lines) // LINE * SHORT_LINE
         slots = len(self.table.words) - OVERHANG
         return int(slots * (LOAD_MAX if slots < LARGE else LOAD_MAX_LARGE))
 
-    def make_room(self, states: int, each: Callable[..., Iterable[Any]] = map) -> None:
-        """Grow until this many states fit. `each` works like `map`, and may use several threads if states have no numbers."""
+    def make_room(self, states: int, map_in_threads: Callable[..., Iterable[Any]] = map) -> None:
+        """Grow until this many states fit.
+
+        `map_in_threads` works like `map`, and may use several threads if states have no numbers.
+        """
         while states > self.room:
             slots = sum(map(len, self.table)) - OVERHANG
-            self._grow(grown(slots), each)
+            self._grow(grown(slots), map_in_threads)
 
-    def _grow(self, slots: int, each: Callable[..., Iterable[Any]]) -> None:
+    def _grow(self, slots: int, map_in_threads: Callable[..., Iterable[Any]]) -> None:
         (words, lines) = self._memory
         numbers = self.numbers
         self._make(slots)
@@ -103,7 +114,7 @@ class Seen:
                 copy_words(piece, self.table)
 
         for memory, copy in ((lines, move_lines), (words, move_words)):
-            deque(each(partial(memory.release, copy), memory.starts), maxlen=0)
+            deque(map_in_threads(partial(memory.release, copy), memory.starts), maxlen=0)
 
 
 class _Memory:

@@ -1,4 +1,9 @@
-"""The graph of a small model, or of one path, in the plain semantics."""
+"""Builds the state graph of a small model for liveness checks, by a breadth-first search in plain Python.
+
+refinement/ looks in this graph for fair runs that never reach a goal (fair_graph.py). The graph can also be limited to the
+states of one path. Unlike explored_graph.py, which serves large models, it includes the moves that a bound has cut off, so a
+run that is only stuck at a bound can be told from a real counterexample.
+"""
 
 from __future__ import annotations
 
@@ -109,9 +114,13 @@ class StateGraph(FairGraph):
         return next((move.dropped for move in self.moves if move.source == state and move.dropped and not move.is_fault), None)
 
     def make_lasso(self, run: FairRun, runs: Runs) -> Lasso:
-        entry, loop = ([self.moves[edge] for edge in self.choose_edges(states, runs)] for states in run)
-        way = self._find_way_to(run.entry[0]) + entry
-        return Lasso(*([(move.action, self.states[move.target]) for move in part if move.action] for part in (way, loop)))
+        entry = [self.moves[edge] for edge in self.choose_edges(run.entry, runs)]
+        loop = [self.moves[edge] for edge in self.choose_edges(run.loop, runs)]
+        prefix = self._find_way_to(run.entry[0]) + entry
+        return Lasso(self._list_actions(prefix), self._list_actions(loop))
+
+    def _list_actions(self, edges: Iterable[Edge]) -> Way:
+        return [(edge.action, self.states[edge.target]) for edge in edges if edge.action]
 
     def _key(self, state: GlobalState) -> Hashable:
         messages = GlobalState((), state.messages, ()) if state.messages else None
@@ -156,8 +165,8 @@ class StateGraph(FairGraph):
     def _find_way_to(self, state: int) -> list[Edge]:
         """Return a shortest path. Edges are in the order of their sources, so the first one to a state has found it."""
         first_edges = {edge.target: edge for edge in reversed(self.moves)}
-        way: list[Edge] = []
+        path: list[Edge] = []
         while state:
-            way.append(first_edges[state])
-            state = way[-1].source
-        return way[::-1]
+            path.append(first_edges[state])
+            state = path[-1].source
+        return path[::-1]

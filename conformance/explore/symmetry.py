@@ -1,8 +1,12 @@
-"""Tests a declared symmetry while its model is explored.
+"""Checks during a search that the symmetry which a model declares is real.
 
-The search visits one state of each orbit. That misses nothing if every renamed image of a visited state has the renamed steps,
-and the same results of all properties. So each step and property that the search computes is computed for the images, too. The
-initial state is tested like any other. It need not be its own image, since all its images have equivalent futures.
+With symmetry reduction, states that differ only by a permutation of interchangeable components, such as two equal nodes, count
+as one. If the components do not in fact behave alike, the search could miss a violation without notice.
+
+An *image* of a state is that state with its components renamed. The reduction is sound if every image of a visited state has
+the renamed steps, and the same results of all properties. So `tested` wraps a model, and computes each step and property for
+the images, too. The initial state is tested like any other. It need not be its own image, since all its images have equivalent
+futures.
 """
 
 from __future__ import annotations
@@ -22,7 +26,7 @@ from kubeproof.conformance.explore.walks import Remembering
 
 
 def tested(model: Model) -> Model:
-    """The same model, whose steps and properties raise ValueError where they contradict its symmetry."""
+    """Return the model with steps and properties that raise ValueError where they contradict its symmetry."""
     if model.symmetry is None:
         return model
     system = _Tested(model)
@@ -34,123 +38,140 @@ def tested(model: Model) -> Model:
         observable=tuple(map(system.property, model.observable)),
         may_end=None if model.may_end is None else system.predicate("may_end", model.may_end),
         recoverable=tuple(
-            replace(each, goal=system.predicate(each.id, each.goal), when=system.predicate(each.id, each.when))
-            for each in model.recoverable
+            replace(
+                recovery, goal=system.predicate(recovery.id, recovery.goal), when=system.predicate(recovery.id, recovery.when)
+            )
+            for recovery in model.recoverable
         ),
     )
 
 
 def _swaps(model: Model) -> list[Permutation]:
-    """The permutations that exchange two neighbouring blocks. All others are composed of these."""
+    """Return the permutations that exchange two neighbouring blocks. All others are composed of these."""
     assert model.symmetry is not None
     pairs = [pair for group in model.symmetry.groups for pair in pairwise(group)]
     moves = [dict(zip((*one, *other), (*other, *one), strict=True)) for one, other in pairs]
-    return [tuple([each.get(component, component) for component in range(len(model.component_names))]) for each in moves]
+    return [tuple([move.get(component, component) for component in range(len(model.component_names))]) for move in moves]
 
 
 class _Tested:
-    """The system of a model with a symmetry. Images are listed in the order of the permutations, the identity first."""
+    """A wrapper of a system that compares each of its steps with those of all images.
+
+    Images are listed in the order of the permutations. An `index` selects one of them, and 0 is the identity.
+    """
 
     def __init__(self, model: Model) -> None:
         self._model = model
         self._names = model.component_names
         self._system = Remembering(model.system)
-        self.initial, self.step = self._system.initial, self._system.step
+        self.initial = self._system.initial
+        self.step = self._system.step
         self._permutations = renamings(model)
-        self._places = {each: at for at, each in enumerate(self._permutations)}
+        self._places = {permutation: index for index, permutation in enumerate(self._permutations)}
         self._swaps = _swaps(model)
-        self._sources = [sorted(range(len(each)), key=each.__getitem__) for each in self._permutations]
+        self._sources = [sorted(range(len(permutation)), key=permutation.__getitem__) for permutation in self._permutations]
         self._images = Remembered(self._renamed)
         self._values = Interned[Hashable]()
-        self._joints = [[self._counterpart(joint, each) for joint in model.joint_events] for each in self._permutations]
+        self._joints = [
+            [self._counterpart(joint, permutation) for joint in model.joint_events] for permutation in self._permutations
+        ]
 
     def events(self, component: int, state: Local) -> Iterable[Event]:
-        """The events of a state. Those of its images may have other names and arguments, but have the same effects."""
-        for at, image in [*enumerate(self._images(state))][1:]:
-            other = self._permutations[at][component]
-            ours = self._own_steps(component, state, at)
+        """Return the events of a state. Those of its images may have other names and arguments, but must have the same
+        effects.
+        """
+        for index, image in [*enumerate(self._images(state))][1:]:
+            other = self._permutations[index][component]
+            ours = self._own_steps(component, state, index)
             theirs = self._own_steps(other, image, 0)
-            for one, missing in ((component, ours.keys() - theirs.keys()), (other, theirs.keys() - ours.keys())):
+            for owner, missing in ((component, ours.keys() - theirs.keys()), (other, theirs.keys() - ours.keys())):
                 if missing:
-                    name = min((ours | theirs)[each] for each in missing)
-                    raise self._differ(f"event {name} of {self._names[one]}", component, state, at)
-            for joint, counterpart in zip(self._model.joint_events, self._joints[at], strict=True):
+                    name = min((ours | theirs)[effect] for effect in missing)
+                    raise self._differ(f"event {name} of {self._names[owner]}", component, state, index)
+            for joint, counterpart in zip(self._model.joint_events, self._joints[index], strict=True):
                 part = joint.parts[component]
                 its_image = counterpart.parts[other]
                 if part is not None and its_image is not None:
                     step = self.step(component, state, part)
                     its_step = self.step(other, image, its_image)
-                    if self._effect(step, at) != self._effect(its_step, 0):
-                        raise self._differ(f"joint event {joint.name}", component, state, at)
+                    if self._effect(step, index) != self._effect(its_step, 0):
+                        raise self._differ(f"joint event {joint.name}", component, state, index)
         return self._system.events(component, state)
 
     def receive(self, component: int, state: Local, message: Message) -> Step | None:
-        """The step for a message, which the images of the state take for the images of the message."""
+        """Return the step for a message. Each image of the state must take the same step for the image of the message."""
         step = self._system.receive(component, state, message)
-        for at, image in [*enumerate(self._images(state))][1:]:
-            renamed = self._message(message, at)
-            if self._effect(step, at) != self._effect(self._system.receive(renamed.to, image, renamed), 0):
-                raise self._differ(f"receive {message.body}", component, state, at)
+        for index, image in [*enumerate(self._images(state))][1:]:
+            renamed = self._message(message, index)
+            if self._effect(step, index) != self._effect(self._system.receive(renamed.to, image, renamed), 0):
+                raise self._differ(f"receive {message.body}", component, state, index)
         return step
 
     def property(self, wanted: Property) -> Property:
-        """The property, which is evaluated for the images, too."""
+        """Return a property that is evaluated for all images, and must have the same result in each."""
         if wanted.ascending and wanted.components not in (None, 1):
             raise ValueError(f"symmetry: {wanted.id}: expected no `ascending`, as renaming changes the order of components")
         return replace(wanted, holds=self.predicate(wanted.id, wanted.holds, of_all=wanted.components is None))
 
     def predicate(self, id_: str, function: Callable[..., bool], *, of_all: bool = True) -> Callable[..., bool]:
-        """The same for a function of some local states, or `of_all`, which then change places."""
+        """Wrap a function of local states likewise. If it is one `of_all` components, its arguments are permuted, too."""
 
         def holds(*states: Local) -> bool:
             images: list[Sequence[Local]] = [*zip(*map(self._images, states), strict=True)]
             if of_all:
                 images = [[image[old] for old in sources] for image, sources in zip(images, self._sources, strict=True)]
             found = results(id_, function, images)
-            if (not found[0]) in found:
-                problem = f"{found[0]} for {states}, and {not found[0]} for {(*images[found.index(not found[0])],)}"
+            opposite = not found[0]
+            if opposite in found:
+                problem = f"{found[0]} for {states}, and {opposite} for {(*images[found.index(opposite)],)}"
                 raise ValueError(f"symmetry: {id_}: expected the same result for renamed states, got {problem}")
             return found[0]
 
         return holds
 
-    def _own_steps(self, component: int, state: Local, at: int) -> dict[Hashable, str]:
-        """The costs and renamed effects of the enabled events, each with the name of an event."""
+    def _own_steps(self, component: int, state: Local, index: int) -> dict[Hashable, str]:
+        """Map the costs and the renamed effect of each enabled event to its name."""
         steps = ((event, self.step(component, state, event)) for event in self._system.events(component, state))
-        return {(*sorted(budgets_of(event.costs)), self._effect(step, at)): event.name for event, step in steps if step}
+        return {(*sorted(budgets_of(event.costs)), self._effect(step, index)): event.name for event, step in steps if step}
 
-    def _effect(self, step: Step | None, at: int) -> Hashable:
-        """What an image of a step changes. Messages to different components are sent in no particular order."""
+    def _effect(self, step: Step | None, index: int) -> Hashable:
+        """Return what an image of a step changes. The order of messages to different components does not matter."""
         if step is None or step.beyond is not None:
             return step and step.beyond
         sends = Counter[Hashable]()
         in_order = Counter[int]()
         for message in step.sends:
-            renamed = self._message(message, at)
-            keeps_order = message.synchronous or self._model.network is Network.FIFO
-            in_order[message.to] += keeps_order
-            sends[self._values.number(renamed), in_order[message.to] * keeps_order] += 1
-        cuts = frozenset(self._permutations[at][each] for each in step.cuts)
-        return self._values.number(self._images(step.state)[at]), frozenset(sends.items()), cuts
+            renamed = self._message(message, index)
+            position = 0
+            if message.synchronous or self._model.network is Network.FIFO:
+                in_order[message.to] += 1
+                position = in_order[message.to]
+            sends[self._values.number(renamed), position] += 1
+        cuts = frozenset(self._permutations[index][peer] for peer in step.cuts)
+        return self._values.number(self._images(step.state)[index]), frozenset(sends.items()), cuts
 
-    def _message(self, message: Message, at: int) -> Message:
-        return Message(self._permutations[at][message.to], self._images(message.body)[at], message.synchronous)
+    def _message(self, message: Message, index: int) -> Message:
+        return Message(self._permutations[index][message.to], self._images(message.body)[index], message.synchronous)
 
     def _counterpart(self, joint: JointEvent, permutation: Permutation) -> JointEvent:
-        """The joint event in which the renamed components take the same parts: equal ones, or else with renamed arguments."""
-        alike = [each for each in self._model.joint_events if sorted(budgets_of(each.costs)) == sorted(budgets_of(joint.costs))]
+        """Find the joint event in which the renamed components have the same parts: equal ones, or else ones of the same name."""
+        same_cost = [
+            other for other in self._model.joint_events if sorted(budgets_of(other.costs)) == sorted(budgets_of(joint.costs))
+        ]
         moved = {permutation[component]: event for component, event in parts(joint)}
         names = {component: event.name for component, event in moved.items()}
-        found = [each for each in alike if dict(parts(each)) == moved]
-        found += [each for each in alike if {component: event.name for component, event in parts(each)} == names]
+        found = [other for other in same_cost if dict(parts(other)) == moved]
+        found += [other for other in same_cost if {component: event.name for component, event in parts(other)} == names]
         if not found:
             who = ", ".join(self._names[component] for component in sorted(moved))
             raise ValueError(f"symmetry: expected a joint event like {joint.name} for {who}, there is none")
         return found[0]
 
     def _renamed(self, value: Hashable) -> Sequence[Hashable]:
-        """The images of a local state or a message's body. Renaming twice must equal renaming once by both permutations."""
-        images = [value, *[self._rename(value, each) for each in self._permutations[1:]]]
+        """Return the images of a local state or a message's body. Renaming twice must equal renaming once by both
+        permutations.
+        """
+        images = [value, *[self._rename(value, permutation) for permutation in self._permutations[1:]]]
         for first, image in zip(self._permutations, images, strict=True):
             for second in self._swaps:
                 both = compose(second, first)
@@ -166,8 +187,8 @@ class _Tested:
         except Exception as error:  # only a ValueError of the explorer is explained if it comes from another process
             raise ValueError(f"symmetry: rename: {error!r} for {value!r}") from error
 
-    def _differ(self, what: str, component: int, state: Local, at: int) -> ValueError:
+    def _differ(self, what: str, component: int, state: Local, index: int) -> ValueError:
         one = self._names[component]
-        other = self._names[self._permutations[at][component]]
-        states = f"{one} in state {state!r} and {other} in state {self._images(state)[at]!r}"
+        other = self._names[self._permutations[index][component]]
+        states = f"{one} in state {state!r} and {other} in state {self._images(state)[index]!r}"
         return ValueError(f"symmetry: {what}: expected equivalent steps of {states}; correct or remove the symmetry")

@@ -1,8 +1,12 @@
-"""A system to explore: components with local states, the messages between them, and the properties that must hold.
+"""The interface between the model checker and a system that it explores. Start here to write a model.
 
-A step changes one component. The explorer interns every local state and every message as a small integer, and calls the system
-once for each (local state, event) that occurs: a few thousand calls for millions of global states. Steps must therefore be
-pure, and states and messages immutable, hashable and canonical: equal situations are equal values.
+A `System` is a set of components, such as Raft nodes, each with a local state. A `Step` is the reaction of one component to an
+`Event` of its own, such as a timeout, or to a `Message`. A `Model` adds the kind of network, the bounds that keep the state
+space finite, and the properties to check. systems/examples/ has small models.
+
+The explorer interns every local state and every message as a small integer, and calls the system once for each (local state,
+event) that occurs: a few thousand calls for millions of global states. Steps must therefore be pure, and states and messages
+immutable, hashable and canonical: equal situations are equal values.
 """
 
 from __future__ import annotations
@@ -42,8 +46,10 @@ Costs = str | tuple[str, ...] | None
 
 
 def budgets_of(costs: Costs) -> tuple[str, ...]:
-    """The names of the budgets."""
-    return (costs,) if isinstance(costs, str) else costs or ()
+    """Return the names of the budgets that an event takes from."""
+    if isinstance(costs, str):
+        return (costs,)
+    return costs or ()
 
 
 class Event(NamedTuple):
@@ -85,10 +91,10 @@ class System(Protocol):
     """The interface that the explorer calls. Components are numbered from 0."""
 
     def initial(self) -> Sequence[Local]:
-        """The initial local state of each component."""
+        """Return the initial local state of each component."""
 
     def events(self, component: int, state: Local) -> Iterable[Event]:
-        """The events that the component may trigger by itself in this state: timeouts, client input, a crash."""
+        """Return the events that the component may trigger by itself in this state: timeouts, client input, a crash."""
 
     def step(self, component: int, state: Local, event: Event) -> Step | None:
         """Apply one of these events. Returns None if it is disabled after all."""
@@ -162,8 +168,8 @@ class Symmetry:
     @property
     def groups(self) -> tuple[tuple[Block, ...], ...]:
         """The groups of interchangeable blocks."""
-        single = tuple([(each,) for each in self.components if isinstance(each, int)])
-        return (single,) if single else tuple([each for each in self.components if not isinstance(each, int)])
+        single = tuple([(component,) for component in self.components if isinstance(component, int)])
+        return (single,) if single else tuple([group for group in self.components if not isinstance(group, int)])
 
 
 class Taken(NamedTuple):
@@ -200,7 +206,7 @@ class Action(NamedTuple):
     @property
     def sends(self) -> tuple[Message, ...]:
         """The messages that the action puts in flight."""
-        return tuple([message for each in self.taken for message in each.step.sends if not message.synchronous])
+        return tuple([message for taken in self.taken for message in taken.step.sends if not message.synchronous])
 
 
 class Narrated(NamedTuple):
@@ -227,27 +233,36 @@ MESSAGES_MAX = Default(8)
 class Model:
     """A system with its network, its bounds, and the properties to check.
 
-    At most `messages_max` messages are in flight at once, and at most `link_max` on one FIFO link (None: `messages_max`). An
-    action has at most `chain_max` local steps; a longer chain of synchronous messages counts as a call that never returns.
-    `budgets` limits how often the events that cost one may happen (None: no limit). `may_end` is called with all local states
-    of a state that has no successor, even outside the bounds; if it returns False, the state is a deadlock (`may_end` None:
-    deadlocks are not checked). `labels` lists all labels that steps may have, so that the result can list those never reached.
-    `describe` formats local states and messages for people. `record` turns a path through the state space into the events of a
-    Run, in the system's own vocabulary, so that its trace checker can judge them; without it the Run has the explorer's events.
-    `observable` are situations that may occur or not: `holds` returns False where one does. The result has a shortest path to
-    each, or that it cannot happen.
+    Bounds:
 
-    `bounds` has the values of the bounds that the system applies itself, by `Step.beyond`. A step that is taken instead of one
-    beyond such a bound has the bound's name as a label. The result counts the steps that each bound and budget has dropped, under
-    the name of the setting that raises it: `set_by` has those that differ. `validate` is called with all local steps of a
-    complete search, and raises InvalidInput if they show that the model is not what its author meant.
+    - At most `messages_max` messages are in flight, and at most `link_max` on one FIFO link (None: `messages_max`).
+    - An action has at most `chain_max` local steps. A longer chain of synchronous messages counts as a call that never returns.
+    - `budgets` limits how often the events that cost one may happen (None: no limit).
+    - `bounds` has the values of the bounds that the system applies itself, by `Step.beyond`. A step that is taken instead of
+      one beyond such a bound has the bound's name as a label.
+    - The result counts the steps that each bound and budget has dropped, under the name of the setting that raises it. `set_by`
+      has the names that differ.
 
-    `preventions` has the setting that prevents each observable situation, or hazard. `narrate` words each step of a path,
-    which is given as the local states before the step and its action. A model that `is_whole` is searched without the compiler
-    (whole.py).
+    Checks:
 
-    `not_guaranteed` has the properties of which the system gives only a part, each with the reason. That part is checked, but
-    the property is never reported to hold.
+    - `may_end` is called with all local states of a state that has no successor, even outside the bounds. If it returns False,
+      the state is a deadlock. Without it, deadlocks are not checked.
+    - `observable` are situations that may occur or not: `holds` returns False where one does. The result has a shortest path to
+      each, or says that it cannot happen. `preventions` has the setting that prevents each such situation, or hazard.
+    - `not_guaranteed` has the properties of which the system gives only a part, each with the reason. That part is checked, but
+      the property is never reported to hold.
+    - `validate` is called with all local steps of a complete search, and raises InvalidInput if they show that the model is not
+      what its author meant.
+
+    Output:
+
+    - `labels` lists all labels that steps may have, so that the result can list those never reached.
+    - `describe` formats local states and messages for people.
+    - `narrate` words each step of a path, which is given as the local states before the step and its action.
+    - `record` turns a path into the events of a Run, in the system's own vocabulary, so that its trace checker can check them.
+      Without it, the Run has the explorer's events.
+
+    A model that `is_whole` has a single component, and is searched without the compiler (whole.py).
     """
 
     system: System

@@ -44,9 +44,9 @@ class Remembering:
 
     def __init__(self, system: System) -> None:
         self.initial = system.initial
-        self._events = Remembered[tuple[int, Local], tuple[Event, ...]](lambda at: tuple(system.events(*at)))
-        self._steps = Remembered[tuple[int, Local, Event], Step | None](lambda at: system.step(*at))
-        self._receives = Remembered[tuple[int, Local, Message], Step | None](lambda at: system.receive(*at))
+        self._events = Remembered[tuple[int, Local], tuple[Event, ...]](lambda key: tuple(system.events(*key)))
+        self._steps = Remembered[tuple[int, Local, Event], Step | None](lambda key: system.step(*key))
+        self._receives = Remembered[tuple[int, Local, Message], Step | None](lambda key: system.receive(*key))
 
     def events(self, component: int, state: Local) -> Iterable[Event]:
         return self._events((component, state))
@@ -75,7 +75,7 @@ class Walker:
         self._random = Random(seed)
         self._limits = limits
         self._judge = Remembered(self._broken_by)
-        self._sizes = sorted({size_of(each, len(model.component_names)) for each in model.always})
+        self._sizes = sorted({size_of(invariant, len(model.component_names)) for invariant in model.always})
         self.taken = 0
         self.dropped: Counter[str] = Counter()
 
@@ -85,77 +85,79 @@ class Walker:
         return self._system.steps
 
     def walk(self, walks: int) -> Found | None:
-        """The first violation in this many walks, shrunk; None if there is none. Raises LimitReached."""
-        if (wrong := broken(self._model, first_state(self._model))) is not None:
-            return Found(wrong, [], 0)
+        """Return the first violation in this many walks, shrunk, or None if there is none. Raises LimitReached."""
+        if (violated := broken(self._model, first_state(self._model))) is not None:
+            return Found(violated, [], 0)
         for number in range(1, walks + 1):
-            made = self._walk()
-            if made is not None:
-                property_, path = made
+            violation = self._walk()
+            if violation is not None:
+                property_, path = violation
                 return Found(property_, self._way(self._shortened(property_, path)), number)
         return None
 
     def _walk(self) -> tuple[Property, list[Move]] | None:
-        likings: dict[Hashable, float] = {}
+        drawn_weights: dict[Hashable, float] = {}
         state = first_state(self._model)
         path = list[Move]()
         for _ in range(LENGTH):
             self._limits.check()
-            chosen = self._chosen(state, likings)
+            chosen = self._chosen(state, drawn_weights)
             if chosen is None:
                 return None
             move, (action, state) = chosen
             path.append(move)
             self.taken += 1
-            if (wrong := self._broken(state, action)) is not None:
-                return wrong, path
+            if (violated := self._broken(state, action)) is not None:
+                return violated, path
         return None
 
-    def _chosen(self, state: GlobalState, likings: dict[Hashable, float]) -> tuple[Move, tuple[Action, GlobalState]] | None:
-        """A random enabled move with its action and the state that it leads to; None if there is none."""
-        waiting = list(moves(self._model, state))
-        weights = [self._liking(move, likings) for move in waiting]
-        while waiting:
-            place = self._random.choices(range(len(waiting)), weights)[0]
-            move = waiting.pop(place)
-            weights.pop(place)
+    def _chosen(self, state: GlobalState, drawn_weights: dict[Hashable, float]) -> tuple[Move, tuple[Action, GlobalState]] | None:
+        """Return a random enabled move with its action and the state that it leads to, or None if there is none."""
+        candidates = list(moves(self._model, state))
+        weights = [self._liking(move, drawn_weights) for move in candidates]
+        while candidates:
+            index = self._random.choices(range(len(candidates)), weights)[0]
+            move = candidates.pop(index)
+            weights.pop(index)
             reached = attempt(self._model, state, move)
             if isinstance(reached, str):
                 self.dropped[reached] += 1
             elif reached is not None:
-                labels = [label for each in reached[0].taken for label in each.step.labels]
+                labels = [label for taken in reached[0].taken for label in taken.step.labels]
                 self.dropped.update(label for label in labels if label in self._model.bounds)
                 return move, reached
         return None
 
-    def _liking(self, move: Move, likings: dict[Hashable, float]) -> float:
-        """The weight of a move in this walk, drawn when it is first needed."""
-        whose = _whose(move)
-        if whose not in likings:
-            likings[whose] = self._random.choice(LIKINGS) * (RECEIVED if move.name == RECEIVE else 1)
-        return likings[whose]
+    def _liking(self, move: Move, drawn_weights: dict[Hashable, float]) -> float:
+        """Return the weight of a move in this walk, which is drawn when it is first needed."""
+        key = _whose(move)
+        if key not in drawn_weights:
+            drawn_weights[key] = self._random.choice(LIKINGS) * (RECEIVED if move.name == RECEIVE else 1)
+        return drawn_weights[key]
 
     def _broken(self, state: GlobalState, action: Action) -> Property | None:
-        """The first property that is violated after an action. Only combinations with a changed component are checked."""
-        changed = {each.component for each in action.taken}
+        """Return the first property that is violated after an action. Only combinations with a changed component are checked."""
+        changed = {taken.component for taken in action.taken}
         components = range(len(state.locals))
         for size in self._sizes:
             for chosen in combinations(components, size):
                 if not changed.isdisjoint(chosen):
-                    wrong = self._judge(tuple([state.locals[component] for component in chosen]))
-                    if wrong is not None:
-                        return wrong
+                    violated = self._judge(tuple([state.locals[component] for component in chosen]))
+                    if violated is not None:
+                        return violated
         return None
 
     def _broken_by(self, chosen: tuple[Local, ...]) -> Property | None:
-        everybody = len(self._model.component_names)
-        asked = (each for each in self._model.always if size_of(each, everybody) == len(chosen))
-        return next((each for each in asked if any(has_result(each, False, [chosen]))), None)
+        components = len(self._model.component_names)
+        for invariant in self._model.always:
+            if size_of(invariant, components) == len(chosen) and any(has_result(invariant, False, [chosen])):
+                return invariant
+        return None
 
     # ---- shrinking
 
     def _taken(self, path: Iterable[Move]) -> Iterator[tuple[Move, Action, GlobalState]]:
-        """The enabled moves of a path, one after the other, with their actions and the states that they lead to."""
+        """Yield the moves of a path with their actions and resulting states. Moves that are no longer enabled are skipped."""
         state = first_state(self._model)
         for move in path:
             if Interned(moves(self._model, state)).get(move) is None:
@@ -169,7 +171,7 @@ class Walker:
         return [(action, state) for _, action, state in self._taken(path)]
 
     def _kept(self, wanted: Property, path: Iterable[Move]) -> list[Move] | None:
-        """The moves up to the one that violates the property; None if none does."""
+        """Return the moves up to the one that violates the property, or None if none does."""
         kept = []
         for move, action, state in self._taken(path):
             kept.append(move)
@@ -179,14 +181,15 @@ class Walker:
 
     def _shortened(self, wanted: Property, path: list[Move]) -> list[Move]:
         """Shrink the path until a limit is reached. The violation is reported in any case."""
-        for made_shorter in (self._shrunk, self._around):
+        for shorten in (self._shrunk, self._around):
             try:
-                path = made_shorter(wanted, path)
+                path = shorten(wanted, path)
             except LimitReached:
                 break
         return path
 
     def _shrunk(self, wanted: Property, path: list[Move]) -> list[Move]:
+        """Omit ever smaller ranges of moves while the property is still violated (delta debugging)."""
         size = max(1, len(path) // 2)
         while size:
             at = 0
@@ -199,7 +202,8 @@ class Walker:
                     shorter = True
                 else:
                     at += size
-            size = size if shorter and size == 1 else size // 2
+            if size > 1 or not shorter:  # Single moves are tried again until none can be omitted.
+                size //= 2
         return path
 
     def _around(self, wanted: Property, path: list[Move]) -> list[Move]:
@@ -215,35 +219,35 @@ class Walker:
         return path
 
     def _short_cut(self, wanted: Property, path: list[Move], at: int) -> list[Move] | None:
-        """A shorter path that leaves this one after `at` moves, and returns to it or violates the property itself."""
+        """Find a shorter path that leaves this one after `at` moves, and returns to it or violates the property itself."""
         states = [first_state(self._model), *(state for _, _, state in self._taken(path))]
-        later = {state._replace(budgets=()): place for place, state in enumerate(states) if place > at}
-        seen = {states[at]}
+        later = {state._replace(budgets=()): position for position, state in enumerate(states) if position > at}
+        visited = {states[at]}
         waiting: deque[tuple[GlobalState, tuple[Move, ...]]] = deque([(states[at], ())])
-        while waiting and len(seen) < AROUND:
+        while waiting and len(visited) < AROUND:
             self._limits.check()
             state, detour = waiting.popleft()
             if at + len(detour) + 1 >= len(path):
                 return None
             for move in moves(self._model, state):
                 reached = take(self._model, state, move)
-                if reached is None or reached[1] in seen or not is_inside(self._model, reached[1]):
+                if reached is None or reached[1] in visited or not is_inside(self._model, reached[1]):
                     continue
-                made = (*detour, move)
+                extended = (*detour, move)
                 if self._broken(reached[1], reached[0]) is wanted:
-                    return path[:at] + list(made)
-                place = later.get(reached[1]._replace(budgets=()), 0)
-                if place > at + len(made):
-                    kept = self._kept(wanted, path[:at] + list(made) + path[place:])
+                    return path[:at] + list(extended)
+                position = later.get(reached[1]._replace(budgets=()), 0)
+                if position > at + len(extended):
+                    kept = self._kept(wanted, path[:at] + list(extended) + path[position:])
                     if kept is not None and len(kept) < len(path):
                         return kept
-                seen.add(reached[1])
-                waiting.append((reached[1], made))
+                visited.add(reached[1])
+                waiting.append((reached[1], extended))
         return None
 
 
 def _whose(move: Move) -> Hashable:
-    """The key of a move's weight: an event's name and components, or a network action's name and link."""
+    """Return the key of a move's weight: an event's name and components, or a network action's name and link."""
     if move.under_way is None:
         return move.name, *(component for component, _ in move.events)
     return move.name, move.under_way.sender, move.under_way.message.to

@@ -1,7 +1,9 @@
-"""Breadth-first search in plain Python, for a model that `is_whole`: a single component, whose steps are whole transitions.
+"""A breadth-first search in plain Python for models with a single component, whose state is the whole system
+(`Model.is_whole`).
 
-The compiled search gains its speed by combining local steps. Here there is nothing to combine, so this one is faster, and it
-does not wait for the compiler. It visits the same states in the same levels, and compares whole states.
+The compiled search (explorer.py) gains its speed by caching the steps of each component and combining them. With one component
+there is nothing to combine, so this search is faster, and it does not wait for the compiler. It visits the same states in the
+same levels, and compares whole states instead of hashes. It checks invariants, witnesses and `recoverable` properties.
 """
 
 from __future__ import annotations
@@ -47,18 +49,20 @@ class Move(Protocol):
 
 
 class Whole(Protocol):
-    """What the system of a whole model offers besides a `System`'s methods, which would take several calls for each step."""
+    """The extra method that the system of such a model needs. The methods of a `System` would take several calls per step."""
 
     def moves(self, state: Any) -> Sequence[Move]:
         """Return all events of a state with their steps."""
 
 
 class WholeExploration:
-    """Has the results of an `Exploration`. `progress` is called after every level."""
+    """A search that offers the same results as an `Exploration`. `progress` is called after every level."""
 
     def __init__(self, model: Model, limits: Limits, progress: Callable[[Any], object] | None = None) -> None:
-        has_more = model.symmetry or model.eventually or model.may_end or model.joint_events or model.messages_max or model.labels
-        if has_more or len(model.component_names) != 1 or any(each is not None for each in model.budgets.values()):
+        unsupported = (
+            model.symmetry or model.eventually or model.may_end or model.joint_events or model.messages_max or model.labels
+        )
+        if unsupported or len(model.component_names) != 1 or any(limit is not None for limit in model.budgets.values()):
             raise ValueError("is_whole: expected one component that keeps its own budgets, and only safety and recovery")
         self.model = model
         self.statistics = Statistics()
@@ -77,7 +81,9 @@ class WholeExploration:
     def run(self) -> None:
         """Explore all states and check all properties. Raises Broken for the first that does not hold, or LimitReached."""
         (first,) = self.model.system.initial()
-        self._states, self._numbers, self._parents = [first], {first: 0}, array("i", [0])
+        self._states = [first]
+        self._numbers = {first: 0}
+        self._parents = array("i", [0])
         with without_collector():
             while self._expanded < len(self._states):
                 self._begin_level()
@@ -92,7 +98,7 @@ class WholeExploration:
         while chain[-1]:
             chain.append(self._parents[chain[-1]])
         budgets = first_state(self.model).budgets
-        return replayed(self.model, (GlobalState((self._states[each],), (), budgets) for each in reversed(chain)))
+        return replayed(self.model, (GlobalState((self._states[state],), (), budgets) for state in reversed(chain)))
 
     def way_to_witness(self, id_: str) -> Way:
         """Return a shortest path to a state in which a situation was `witnessed`."""
@@ -119,30 +125,38 @@ class WholeExploration:
 
     def _begin_level(self) -> None:
         """Count the states that the last level has found, and check them."""
-        found = self.statistics
+        statistics = self.statistics
         model = self.model
-        level = [(each,) for each in self._states[self._expanded :]]
-        found.levels.append(len(level))
-        found.distinct, found.depth = len(self._states), len(found.levels) - 1
+        level = [(state,) for state in self._states[self._expanded :]]
+        statistics.levels.append(len(level))
+        statistics.distinct = len(self._states)
+        statistics.depth = len(statistics.levels) - 1
 
         def first(wanted: Property, result: bool) -> int | None:
             values = results(wanted.id, wanted.holds, level)
             return self._expanded + values.index(result) if result in values else None
 
-        for each in (*model.sometimes, *model.observable):
-            if each.id not in self.witnessed and (number := first(each, each not in model.observable)) is not None:
-                self.witnessed[each.id] = found.depth
-                self._witnesses[each.id] = number
-        broken = [(number, at) for at, each in enumerate(model.always) if (number := first(each, False)) is not None]
-        if broken:
-            number, at = min(broken)
-            raise Broken(model.always[at], found.depth, number)
+        for situation in (*model.sometimes, *model.observable):
+            if situation.id in self.witnessed:
+                continue
+            # The function of an `observable` returns False where the situation occurs, and that of a `sometimes` True.
+            number = first(situation, situation not in model.observable)
+            if number is not None:
+                self.witnessed[situation.id] = statistics.depth
+                self._witnesses[situation.id] = number
+        violations = []
+        for index, invariant in enumerate(model.always):
+            if (number := first(invariant, False)) is not None:
+                violations.append((number, index))
+        if violations:
+            number, index = min(violations)
+            raise Broken(model.always[index], statistics.depth, number)
         if self._progress is not None:
             self._progress(self)
 
     def _expand_level(self) -> None:
         system = cast(Whole, self.model.system)
-        found = self.statistics
+        statistics = self.statistics
         states = self._states
         numbers = self._numbers
         edges = self._edges
@@ -154,7 +168,7 @@ class WholeExploration:
             moves = system.moves(states[source])
             for move in moves:
                 if move.beyond is not None:
-                    found.dropped[move.beyond] = found.dropped.get(move.beyond, 0) + 1
+                    statistics.dropped[move.beyond] = statistics.dropped.get(move.beyond, 0) + 1
                     continue
                 new = len(states)
                 target = numbers.setdefault(move.after, new)
@@ -162,14 +176,16 @@ class WholeExploration:
                     states.append(move.after)
                     parents.append(source)
                 edges[move.name, move.costs].append(source << 32 | target)
-            found.ends += not moves
+            if not moves:
+                statistics.ends += 1
             self._expanded = source + 1
         self._count()
 
     def _count(self) -> None:
-        found = self.statistics
-        found.distinct, found.outside = len(self._states), sum(found.dropped.values())
-        found.generated = sum(map(len, self._edges.values()))
+        statistics = self.statistics
+        statistics.distinct = len(self._states)
+        statistics.outside = sum(statistics.dropped.values())
+        statistics.generated = sum(map(len, self._edges.values()))
 
     def _recover(self, wanted: Recoverable) -> None:
         """Raise NotReached if there is a state from which the goal is unreachable."""
@@ -177,8 +193,10 @@ class WholeExploration:
         pairs = np.concatenate([np.empty(0, np.int64), *map(np.asarray, allowed)])
         source = (pairs >> 32).astype(np.intc)
         target = pairs.astype(np.intc)
-        states = [(each,) for each in self._states]
-        reaches, is_due = (np.array(results(wanted.id, each, states)) for each in (wanted.goal, wanted.when))
+        states = [(state,) for state in self._states]
+        reaches = np.array(results(wanted.id, wanted.goal, states))
+        is_due = np.array(results(wanted.id, wanted.when, states))
+        # This is a backward search from the goal. An edge is discarded once its source is known to reach the goal.
         while (is_next := reaches[target] & ~reaches[source]).any():
             reaches[source[is_next]] = True
             is_open = ~reaches[source]

@@ -1,4 +1,9 @@
-"""One thread of the search, which expands rows."""
+"""One thread of the breadth-first search: the Python side of the compiled loops that compute successors.
+
+explorer.py hands a worker a `Task`, which is a slice of the current level with one row of ids per state. The worker calls a
+loop of compiled/kernel.py, adds the new states to the frontier, has their invariants checked, and reports which rows must wait
+for local steps that are not cached yet. The compiled loops do not allocate, so all their buffers are created here.
+"""
 
 from __future__ import annotations
 
@@ -39,12 +44,12 @@ from kubeproof.conformance.explore.system import Model
 
 MISSING_AT_ONCE = 1 << 11
 FOUND_MAX = 1 << 16
-"""No task has more new states: a worker stops before that, so that tables may grow."""
+"""The maximum number of new states per task. A worker stops before that, so that the tables can grow."""
 LINES_AT_ONCE = 64
-"""So many cache lines of fingerprints stay in the nearest cache between the first look and the second."""
+"""The number of cache lines of fingerprints that stay in the L1 cache between their lookup and the insertion."""
 
 APART = 16
-"""Numbers of 64 bits in two cache lines, which processors fetch together."""
+"""The number of 64-bit words in two cache lines, which processors fetch together."""
 
 
 class Task(NamedTuple):
@@ -91,31 +96,32 @@ class Worker:
         )
 
     def export(self) -> dict[str, NDArray[Any]]:
-        """The recorded edges and states without successors, if states are numbered."""
+        """Return the recorded edges and the states without successors, if states are numbered."""
         edges = {name: array[: self.edges.counts[0]] for name, array in zip(Edges._fields, self.edges[:3], strict=False)}
         return {"ended": np.array(self.ended, np.int64), **edges}
 
     def restore(self, saved: Mapping[str, NDArray[Any]]) -> None:
         """Continue from the exported records and counts."""
-        self.taken, self.totals[:] = np.array(saved["taken"]), saved["totals"]
+        self.taken = np.array(saved["taken"])
+        self.totals[:] = saved["totals"]
         self.ended = saved["ended"].tolist()
         source, target, via = (np.array(saved[name]) for name in Edges._fields[:3])
         self.edges = Edges(source, target, via, np.array([len(source)]))
 
-    def expand(self, task: Task, known: KnownSteps, seen: Seen, frontier: Frontier, depth: int) -> Report:
+    def expand(self, task: Task, known: KnownSteps, visited: Seen, frontier: Frontier, depth: int) -> Report:
         """Visit successors of the task's rows, which are at this depth, until it is done, or until tables must grow."""
-        asks = self._asks
+        requests = self._asks
         steps = known.table
         piece = task.piece
         rows = task.piece.rows(self._rows)
-        asks.counts[:] = 0
-        most = max(FOUND_MAX, len(self._batch.word))
-        room = frontier.room(self._number, most)
-        found = Found(room.rows[:most], room.reached, room.parents, room.changed)
+        requests.counts[:] = 0
+        capacity = max(FOUND_MAX, len(self._batch.word))
+        buffers = frontier.room(self._number, capacity)
+        found = Found(buffers.rows[:capacity], buffers.reached, buffers.parents, buffers.changed)
         if len(self.taken) < len(steps.steps):
             self.taken = np.concatenate([self.taken, np.zeros(len(steps.steps) - len(self.taken), np.int64)])
         if self._world.numbered:
-            self._make_room_for_edges(most)
+            self._make_room_for_edges(capacity)
         if known.events is not None and self._is_simple:
             count, stopped = expand_simple(
                 self._world,
@@ -124,9 +130,9 @@ class Worker:
                 task.todo,
                 steps,
                 Moves(known.events, self._room_for_moves(steps)),
-                asks,
+                requests,
                 self._successors,
-                seen.table,
+                visited.table,
                 found,
                 self.totals,
                 self.taken,
@@ -138,27 +144,27 @@ class Worker:
                 task.todo,
                 piece.origin,
                 steps,
-                asks,
+                requests,
                 self._batch,
-                seen.table,
-                seen.numbers,
+                visited.table,
+                visited.numbers,
                 frontier.store(),
                 found,
-                room.number,
+                buffers.number,
                 self.edges,
                 self.totals,
                 self.taken,
             )
         frontier.keep(self._number, count)
         if self._world.numbered:
-            self.ended += (asks.ends[: asks.counts[ENDS]] + piece.origin).tolist()
-        self._combinations.look_at(found.rows[:count], found.changed[:count], room.number, depth + 1)
-        ends = asks.ends[: asks.counts[ENDS]]
+            self.ended += (requests.ends[: requests.counts[ENDS]] + piece.origin).tolist()
+        self._combinations.look_at(found.rows[:count], found.changed[:count], buffers.number, depth + 1)
+        ends = requests.ends[: requests.counts[ENDS]]
         self._combinations.look_at_ends(rows[ends], piece.origin + ends, depth)
-        return Report(count, self._left(task, stopped), self._missing(), int(asks.counts[ENDLESS]))
+        return Report(count, self._left(task, stopped), self._missing(), int(requests.counts[ENDLESS]))
 
     def _room_for_moves(self, steps: StepTable) -> Words:
-        """Room for the moves for at least as many messages as there are, which share a place only if local states differ."""
+        """Return the cache `Moves.received`, large enough that two messages for the same local state never share a slot."""
         size = max(len(steps.keys), 2 * len(steps.destination))
         if len(self._received) < size:
             self._received = np.zeros((1 << (size - 1).bit_length(), 1 + self._world.images), np.uint64)
@@ -189,45 +195,45 @@ def _longer(array: Ints, size: int) -> Ints:
 
 
 def _apart(length: int, kind: type[np.generic]) -> Any:
-    """Zeros that no other thread has in the same cache line, where each change would slow down both."""
+    """Allocate zeros in cache lines of their own, to avoid false sharing between threads."""
     return np.zeros(length + 2 * APART, kind)[APART : APART + length]
 
 
 def _most(model: Model) -> int:
-    """Room for a batch and the successors of one more row: events, and delivery, loss and duplication of each message."""
+    """Return the size of a batch plus the successors of one more row: events, and delivery, loss and duplication of messages."""
     return BATCH + EVENTS_MAX * len(model.component_names) + len(model.joint_events) + 3 * model.messages_max
 
 
 def _batch(model: Model, world: World) -> Batch:
-    most = _most(model)
-    step, place, budget, is_built, chain_length, via = (np.empty(most, np.int32) for _ in range(6))
+    capacity = _most(model)
+    step, place, budget, is_built, chain_length, via = (np.empty(capacity, np.int32) for _ in range(6))
     return Batch(
-        row=np.empty(most, np.int64),
+        row=np.empty(capacity, np.int64),
         step=step,
         place=place,
         budget=budget,
         is_built=is_built,
-        built=np.empty((most, world.components + 1 + model.messages_max), np.int32),
-        chain=np.empty((most, max(world.chain_max, world.components)), np.int32),
+        built=np.empty((capacity, world.components + 1 + model.messages_max), np.int32),
+        chain=np.empty((capacity, max(world.chain_max, world.components)), np.int32),
         chain_length=chain_length,
         via=via,
-        word=np.empty(most, np.uint64),
-        moves=np.empty((most, 4), np.int32),
+        word=np.empty(capacity, np.uint64),
+        moves=np.empty((capacity, 4), np.int32),
         sums=_apart(world.images, np.uint64),
         queue=np.empty(SENDS_MAX * max(world.chain_max, world.components), np.int32),
-        dropped=np.empty(most, np.int32),
+        dropped=np.empty(capacity, np.int32),
         tally=_apart(2, np.int64),
     )
 
 
 def _successors(model: Model, world: World) -> Successors:
-    most = _most(model)
+    capacity = _most(model)
     return Successors(
-        word=np.empty(most, np.uint64),
-        origin=np.empty((most, len(ORIGIN_COLUMNS)), np.int32),
+        word=np.empty(capacity, np.uint64),
+        origin=np.empty((capacity, len(ORIGIN_COLUMNS)), np.int32),
         unseen=np.empty(LINES_AT_ONCE, np.int32),
         sums=_apart(world.images, np.uint64),
-        known=np.empty(most, np.int32),
-        dropped=np.empty(most, np.int32),
+        known=np.empty(capacity, np.int32),
+        dropped=np.empty(capacity, np.int32),
         tally=_apart(2, np.int64),
     )

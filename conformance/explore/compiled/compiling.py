@@ -1,9 +1,12 @@
-"""Runs the functions of this folder in the interpreter, until machine code is worth the wait. They call no others.
+"""Tiered execution for the loops of this folder: they are interpreted until compiling them with numba is worth the wait.
 
-The interpreter is several hundred times slower, but starts immediately. All state is in the arrays that a loop is called with, so
-machine code can take over at any call. It does so when the interpreter has had a part of the time that the compiler would take.
+The interpreter is several hundred times slower, but starts immediately, so a small search never waits for the compiler. All
+state is in the arrays that a loop is called with, so machine code can take over at any call. It does so once the interpreter
+has used a fraction of the time that compiling would take.
 
-No index of an array may be negative: machine code does not count it from the end (indexing.py).
+`@compiled`, `@inlined` and `@allocating` mark a function as compilable, and `@loop` makes it an entry point for Python code.
+Such functions call none outside this folder. No index of an array may be negative: machine code does not count it from the end
+(indexing.py).
 """
 
 from __future__ import annotations
@@ -27,10 +30,14 @@ compiler = Compiler(Path(__file__).parent, module=f"{__package__}.kernel", work=
 
 LOAD_AFTER_S = 0.3
 """Cached machine code is loaded after so much time in all loops. Importing numba and loading take twice as long."""
-LOOP_AFTER_S, KERNEL_AFTER_S = 1.0, 4.0
-"""A loop that is not cached is compiled after so much time in it: a small one, and one that expands rows."""
-ELEMENT_S, ROW_S = 1e-6, 1e-4
-"""The interpreter's usual time for an element in a small loop, and for expanding a row."""
+LOOP_AFTER_S = 1.0
+"""A small loop that is not cached is compiled after this much time in it."""
+KERNEL_AFTER_S = 4.0
+"""A kernel, which is a loop that expands rows, is compiled after this much time in it."""
+ELEMENT_S = 1e-6
+"""The interpreter's usual time for one element in a small loop."""
+ROW_S = 1e-4
+"""The interpreter's usual time for expanding one row."""
 
 _OPTIONS: dict[Callable[..., Any], dict[str, Any]] = {}
 _PRIMITIVES: set[Callable[..., Any]] = set()
@@ -57,7 +64,7 @@ def primitive(function: Callable[..., Any]) -> Any:
 
 @cache
 def translate(function: Any, *, is_loop: bool = True) -> Any:
-    """Return the twin of a marked function that runs as machine code, and calls the twins of others.
+    """Return the machine-code version of a marked function, its twin, which calls the twins of other functions.
 
     Only the twin of a loop may be called from Python. The others lack the wrapper for that, which takes time to compile.
     """
@@ -75,7 +82,7 @@ def translate(function: Any, *, is_loop: bool = True) -> Any:
 
 @dataclass(slots=True)
 class Interpreter:
-    """What the loops of a process share."""
+    """The process-wide state that decides when loops switch to machine code."""
 
     patience: float = 1.0
     """A factor for all times after which machine code takes over: with 0 it always runs, with infinity never."""

@@ -1,4 +1,8 @@
-"""Compiled algorithms on numbered states and edges: reachability, strongly connected components, and shortest paths."""
+"""Compiled graph algorithms for liveness checks: reachability, strongly connected components, and shortest paths.
+
+liveness.py and fair_graph.py run them on state graphs that may have millions of edges. States are numbers, sets of states are
+arrays of bools, and a graph is the pair `first`, `targets` in compressed sparse row form, as `by_source` builds it.
+"""
 
 from __future__ import annotations
 
@@ -13,29 +17,29 @@ from kubeproof.conformance.explore.compiled.tables import Ints, Numbers
 @loop(over="source")
 @allocating
 def by_source(source: Any, target: Any, states: int) -> tuple[Numbers, Ints]:
-    """Edges sorted by source: the targets of state n are those from `first[n]` to `first[n + 1]`."""
+    """Sort edges by source. The successors of state n are then `targets[first[n] : first[n + 1]]`."""
     first = np.zeros(states + 1, np.int64)
     for edge in range(len(source)):
         first[source[edge] + 1] += 1
     for state in range(states):
         first[state + 1] += first[state]
-    place = first[:-1].copy()
+    next_slot = first[:-1].copy()
     targets = np.empty(len(source), np.int32)
     for edge in range(len(source)):
-        targets[place[source[edge]]] = target[edge]
-        place[source[edge]] += 1
+        targets[next_slot[source[edge]]] = target[edge]
+        next_slot[source[edge]] += 1
     return first, targets
 
 
 @loop(over="targets")
 @allocating
-def reachable(first: Any, targets: Any, begin: Any) -> Any:
-    """Whether each state is reachable from one of those marked in `begin`, which are reachable themselves."""
-    reached = begin.copy()
-    stack = np.empty(len(begin), np.int32)
+def reachable(first: Any, targets: Any, starts: Any) -> Any:
+    """Return for each state whether it is marked in `starts`, or reachable from such a state."""
+    reached = starts.copy()
+    stack = np.empty(len(starts), np.int32)
     height = 0
-    for state in range(len(begin)):
-        if begin[state]:
+    for state in range(len(starts)):
+        if starts[state]:
             stack[height] = state
             height += 1
     while height:
@@ -52,7 +56,7 @@ def reachable(first: Any, targets: Any, begin: Any) -> Any:
 @loop(over="targets")
 @allocating
 def components(first: Any, targets: Any, inside: Any) -> Any:
-    """Strongly connected components (Tarjan 1972) among the states `inside`: a number for each state, -1 for those outside."""
+    """Number the strongly connected components among the states `inside` (Tarjan 1972). All other states get -1."""
     states = len(inside)
     order = np.full(states, -1, np.int32)
     low = np.empty(states, np.int32)
@@ -104,11 +108,11 @@ def components(first: Any, targets: Any, inside: Any) -> Any:
 
 @loop(over="targets")
 @allocating
-def way_between(first: Any, targets: Any, inside: Any, begin: int, wanted: Any) -> Any:
-    """A shortest path, of at least one edge, from a state to a `wanted` one through states `inside`; empty if there is none."""
+def way_between(first: Any, targets: Any, inside: Any, start: int, wanted: Any) -> Any:
+    """Return a shortest path of at least one edge to a `wanted` state, through states `inside`. It is empty if there is none."""
     came_from = np.full(len(inside), -1, np.int32)
     queue = np.empty(len(inside) + 1, np.int32)
-    queue[0] = begin
+    queue[0] = start
     head = 0
     tail = 1
     while head < tail:
@@ -119,11 +123,11 @@ def way_between(first: Any, targets: Any, inside: Any, begin: int, wanted: Any) 
             if not inside[reached]:
                 continue
             if wanted[reached]:
-                way = [reached, state]
-                while way[-1] != begin or (len(way) == 1):
-                    way.append(came_from[way[-1]])
-                return np.array(way[::-1], np.int32)
-            if came_from[reached] < 0 and reached != begin:
+                path = [reached, state]
+                while path[-1] != start or (len(path) == 1):
+                    path.append(came_from[path[-1]])
+                return np.array(path[::-1], np.int32)
+            if came_from[reached] < 0 and reached != start:
                 came_from[reached] = state
                 queue[tail] = reached
                 tail += 1

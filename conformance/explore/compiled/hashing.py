@@ -1,4 +1,10 @@
-"""64-bit words for the parts of a global state, and small open-addressed tables, for compiled code.
+"""Hash functions and hash tables for the compiled search.
+
+Each part of a global state (a local state, a message in flight, the remaining budgets) has a 64-bit hash value, its *word*. The
+fingerprint of a state is computed from the sum of these words, so a step can update it incrementally.
+
+The tables use open addressing with linear probing. Their size is a power of two, the key 0 marks an empty slot, and
+explore/growing.py resizes them.
 
 Call these functions with typed integers only: a Python integer would turn an unsigned key into a float.
 """
@@ -17,7 +23,7 @@ _ONE = np.uint64(1)
 
 @compiled
 def mix(word: Any) -> Any:
-    """MurmurHash3's finalizer: a bijection of 64-bit words in which every bit depends on every other."""
+    """Apply MurmurHash3's finalizer, a bijection of 64-bit words in which every bit depends on every other."""
     word ^= word >> np.uint64(33)
     word *= np.uint64(0xFF51AFD7ED558CCD)
     word ^= word >> np.uint64(33)
@@ -28,45 +34,45 @@ def mix(word: Any) -> Any:
 @loop()
 @compiled
 def local_word(local: Any) -> Any:
-    """The word of a local state; ids differ between components."""
+    """Return the word of a local state. Its id already identifies the component."""
     return mix(np.uint64(local) + _ONE)
 
 
 @loop()
 @compiled
 def message_word(message: Any) -> Any:
-    """The word of a message in flight."""
+    """Return the word of a message in flight."""
     return mix((_ONE << np.uint64(40)) | np.uint64(message))
 
 
 @loop()
 @compiled
 def budget_word(budget: Any) -> Any:
-    """The word of the remaining budgets."""
+    """Return the word of the remaining budgets."""
     return mix((np.uint64(2) << np.uint64(40)) | np.uint64(budget))
 
 
 @compiled
 def queued_word(word: Any, position: Any) -> Any:
-    """The word of a message that is `position` places behind the head of its link."""
+    """Return the word of a message at this position in the queue of its FIFO link."""
     return mix(word + np.uint64(position) * np.uint64(0x9E3779B97F4A7C15))
 
 
 @compiled
 def pair_key(local: Any, other: Any) -> Any:
-    """The key of a pair of ids, never 0. Python code may pass two arrays of ids."""
+    """Pack two ids into a key that is never 0. Python code may pass two arrays of ids."""
     return (np.uint64(local + 1) << np.uint64(32)) | np.uint64(other + 1)
 
 
 @compiled
 def spread(key: Any) -> Any:
-    """A hash with well distributed low bits (Knuth's multiplicative hashing, TAOCP 6.4)."""
+    """Return a hash with well distributed low bits (Knuth's multiplicative hashing, TAOCP 6.4)."""
     return (key * np.uint64(0x9E3779B97F4A7C15)) >> np.uint64(32)
 
 
 @inlined
 def look_up(keys: Any, values: Any, key: Any) -> Any:
-    """The value of a key, MISSING if it is not there."""
+    """Return the value of a key, or MISSING."""
     mask = np.uint64(keys.shape[0] - 1)
     slot = spread(key) & mask
     while keys[slot] != 0:
@@ -78,7 +84,7 @@ def look_up(keys: Any, values: Any, key: Any) -> Any:
 
 @compiled
 def put(keys: Any, values: Any, key: Any, value: Any) -> None:
-    """Set the value of a key. The table must have room."""
+    """Set the value of a key. The table must have a free slot."""
     slot = slot_of(keys, key)
     keys[slot] = key
     values[slot] = value
@@ -86,7 +92,7 @@ def put(keys: Any, values: Any, key: Any, value: Any) -> None:
 
 @inlined
 def slot_of(keys: Any, key: Any) -> Any:
-    """The slot that holds a key, or else the one for it."""
+    """Return the slot that holds a key, or else the empty slot in which it belongs."""
     mask = np.uint64(keys.shape[0] - 1)
     slot = spread(key) & mask
     while keys[slot] != 0 and keys[slot] != key:
@@ -96,13 +102,13 @@ def slot_of(keys: Any, key: Any) -> Any:
 
 @inlined
 def has_key(keys: Any, key: Any) -> Any:
-    """Whether a key is in a set."""
+    """Return whether a key is in a set."""
     return keys[slot_of(keys, key)] == key
 
 
 @inlined
 def add_key(keys: Any, key: Any) -> Any:
-    """Add a key to a set. Returns whether it is new. The table must have room."""
+    """Add a key to a set, and return whether it is new. The table must have a free slot."""
     slot = slot_of(keys, key)
     if keys[slot] == key:
         return False
@@ -143,5 +149,7 @@ def add_words(steps: Any, sends: Any, kept: bool, local_words: Any, message_word
     for row in range(steps.shape[0]):
         for image in range(words.shape[1]):
             words[row, image] = local_words[steps[row, STATE], image]
-            for at in range(steps[row, FIRST_SENT], steps[row, FIRST_SENT] + (0 if kept else steps[row, SENT_COUNT])):
+            if kept:
+                continue  # A kept message may be in flight already, so the search adds its word only where it is new.
+            for at in range(steps[row, FIRST_SENT], steps[row, FIRST_SENT] + steps[row, SENT_COUNT]):
                 words[row, image] += message_words[sends[at], image]

@@ -1,4 +1,9 @@
-"""The machine code of the functions in primitives.py: atomic where they write, with vector instructions where they read."""
+"""LLVM implementations of the low-level operations on the hash table of visited states.
+
+Several threads share that table without a lock (seen.py). That takes atomic writes, and its speed comes from prefetching and
+from comparing a whole cache line with vector instructions. Each function here generates that code for numba, and replaces the
+Python function of the same name in primitives.py, which documents its meaning.
+"""
 
 from __future__ import annotations
 
@@ -17,47 +22,47 @@ _BYTE = ir.IntType(8)
 
 
 def _address(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-    """The address of an element, given by the first two arguments: an array and an index."""
+    """Emit the address of an element, given by the first two arguments: an array and an index."""
     contents = context.make_array(signature.args[0])(context, builder, arguments[0])
     element: Any = cgutils.get_item_pointer
     return element(context, builder, signature.args[0], contents, [arguments[1]], wraparound=False)
 
 
 def _element(builder: ir.IRBuilder, address: Any, kind: ir.Type, index: Any) -> Any:
-    """The address of an element of another type, counted from `address`."""
+    """Emit the address of an element of another type, counted from `address`."""
     return builder.gep(builder.bitcast(address, kind.as_pointer()), [index])
 
 
 def _vector(builder: ir.IRBuilder, address: Any, kind: ir.Type, offset: int, length: int) -> Any:
-    """The elements at an offset in bytes."""
-    there = builder.bitcast(_element(builder, address, _BYTE, _WORD(offset)), ir.VectorType(kind, length).as_pointer())
-    return builder.load(there, align=8)
+    """Emit the load of `length` elements at an offset in bytes."""
+    pointer = builder.bitcast(_element(builder, address, _BYTE, _WORD(offset)), ir.VectorType(kind, length).as_pointer())
+    return builder.load(pointer, align=8)
 
 
 def _equal(builder: ir.IRBuilder, vector: Any, number: Any) -> Any:
-    """A vector of truth values: which elements are a number."""
+    """Emit a vector of truth values that tells which elements equal `number`."""
     undefined: Any = ir.Constant(vector.type, ir.Undefined)
     first = builder.insert_element(undefined, number, _HALF(0))
-    everywhere = builder.shuffle_vector(first, undefined, ir.Constant(ir.VectorType(_HALF, vector.type.count), None))
-    return builder.icmp_unsigned("==", vector, everywhere)
+    broadcast = builder.shuffle_vector(first, undefined, ir.Constant(ir.VectorType(_HALF, vector.type.count), None))
+    return builder.icmp_unsigned("==", vector, broadcast)
 
 
-def _found_and_taken(builder: ir.IRBuilder, same: Any, there: Any) -> Any:
-    """The places that hold what is wanted, as bits, and from bit 16 on the number of places taken."""
+def _found_and_taken(builder: ir.IRBuilder, matches: Any, slots: Any) -> Any:
+    """Emit a word with one bit for each matching slot, and from bit 16 on the number of occupied slots."""
 
     def places(truth: Any) -> Any:
         bits = builder.zext(builder.bitcast(truth, ir.IntType(truth.type.count)), _WORD)
-        return builder.and_(bits, _WORD((1 << min(truth.type.count, SHORT_LINE)) - 1))  # what follows them is no place
+        return builder.and_(bits, _WORD((1 << min(truth.type.count, SHORT_LINE)) - 1))  # Further elements are not slots.
 
-    taken = builder.ctpop(places(builder.icmp_unsigned("!=", there, ir.Constant(there.type, None))))
-    return builder.or_(places(same), builder.shl(taken, _WORD(16)))
+    taken = builder.ctpop(places(builder.icmp_unsigned("!=", slots, ir.Constant(slots.type, None))))
+    return builder.or_(places(matches), builder.shl(taken, _WORD(16)))
 
 
 @intrinsic
 def compare_and_swap(_context: Any, array: Any, index: Any, expected: Any, new: Any) -> Any:
     def codegen(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-        place = _address(context, builder, signature, arguments)
-        return builder.extract_value(builder.cmpxchg(place, arguments[2], arguments[3], "acq_rel", "monotonic"), 0)
+        pointer = _address(context, builder, signature, arguments)
+        return builder.extract_value(builder.cmpxchg(pointer, arguments[2], arguments[3], "acq_rel", "monotonic"), 0)
 
     return types.uint64(array, index, expected, new), codegen
 
@@ -65,12 +70,12 @@ def compare_and_swap(_context: Any, array: Any, index: Any, expected: Any, new: 
 @intrinsic
 def prefetch(_context: Any, array: Any, index: Any) -> Any:
     def codegen(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-        place = _address(context, builder, signature, arguments)
+        pointer = _address(context, builder, signature, arguments)
         address = _BYTE.as_pointer()
         kind = ir.FunctionType(ir.VoidType(), [address, _HALF, _HALF, _HALF])
         insert: Any = cgutils.get_or_insert_function
         function = insert(builder.module, kind, "llvm.prefetch.p0i8")
-        builder.call(function, [builder.bitcast(place, address), _HALF(0), _HALF(3), _HALF(1)])
+        builder.call(function, [builder.bitcast(pointer, address), _HALF(0), _HALF(3), _HALF(1)])
         return context.get_dummy_value()
 
     return types.void(array, index), codegen
@@ -79,8 +84,8 @@ def prefetch(_context: Any, array: Any, index: Any) -> Any:
 @intrinsic
 def look_at_line(_context: Any, words: Any, line: Any, word: Any) -> Any:
     def codegen(context: Any, builder: ir.IRBuilder, signature: Any, arguments: Any) -> Any:
-        there = _vector(builder, _address(context, builder, signature, arguments), _WORD, 0, LINE)
-        return _found_and_taken(builder, _equal(builder, there, arguments[2]), there)
+        slots = _vector(builder, _address(context, builder, signature, arguments), _WORD, 0, LINE)
+        return _found_and_taken(builder, _equal(builder, slots, arguments[2]), slots)
 
     return types.uint64(words, line, word), codegen
 
@@ -107,8 +112,8 @@ def add_to_short_line(_context: Any, lines: Any, line: Any, taken: Any, low: Any
         address = _address(context, builder, signature, arguments)
         (_, _, taken, low, high) = arguments
         count = builder.trunc(taken, _HALF)
-        place = _element(builder, address, _HALF, _WORD(15))
-        swapped = builder.cmpxchg(place, count, builder.add(count, _HALF(1)), "acq_rel", "monotonic")
+        counter = _element(builder, address, _HALF, _WORD(15))
+        swapped = builder.cmpxchg(counter, count, builder.add(count, _HALF(1)), "acq_rel", "monotonic")
         is_ours = builder.extract_value(swapped, 1)
         with builder.if_then(is_ours):
             builder.store(builder.trunc(low, _HALF), _element(builder, address, _HALF, taken))

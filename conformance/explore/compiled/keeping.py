@@ -1,4 +1,9 @@
-"""Adds a batch to the visited states: records fingerprints, and builds the rows of new states."""
+"""Deduplicates successors: the second half of the general search loop in kernel.py.
+
+successors.py has collected a batch of successors with their fingerprints (64-bit hashes). Here these are inserted into the set
+of visited states. Only a state that turns out to be new is written to the next level, as a row of ids. If states are numbered,
+every edge is recorded, too.
+"""
 
 from __future__ import annotations
 
@@ -84,13 +89,13 @@ def keep_new(
 
 @compiled
 def find_or_add_exactly(words: Any, word: Any, numbers: Any, store: Any, row: Any) -> Any:
-    """The slot of a row, and whether the row is new. Rows that share a fingerprint are distinguished."""
+    """Return the slot of a row, and whether the row is new. Rows that share a fingerprint are distinguished."""
     slot = first_slot(words, word)
     while words[slot] != 0:
         if words[slot] == word:
             same = True
-            for place in range(row.shape[0]):
-                same = same and store[numbers[slot], place] == row[place]
+            for column in range(row.shape[0]):
+                same = same and store[numbers[slot], column] == row[column]
             if same:
                 return slot, False
         slot += np.uint64(1)
@@ -100,7 +105,7 @@ def find_or_add_exactly(words: Any, word: Any, numbers: Any, store: Any, row: An
 
 @inlined
 def changed(world: World, row: Any, new: Any) -> Any:
-    """The component whose local state has changed, UNCHANGED or CHANGED_MANY."""
+    """Return the only component whose local state has changed, or UNCHANGED, or CHANGED_MANY."""
     only = UNCHANGED
     for component in range(world.components):
         if row[component] != new[component]:
@@ -116,12 +121,12 @@ def build_row(world: World, row: Any, steps: StepTable, batch: Batch, entry: Any
             new[at] = batch.built[entry, at]
         return
     step = batch.step[entry]
-    place = batch.place[entry]
+    position = batch.place[entry]
     via = batch.via[entry]
-    end = copy_without(world, row, -1 if via == VIA_DUPLICATE else place, new)
+    end = copy_without(world, row, -1 if via == VIA_DUPLICATE else position, new)
     new[world.components] = batch.budget[entry]
     if via == VIA_DUPLICATE:
-        end = insert(world, steps.link, new, end, row[place])
+        end = insert(world, steps.link, new, end, row[position])
     if step != NOT_ENABLED:
         new[steps.steps[step, COMPONENT]] = steps.steps[step, STATE]
         for at in range(steps.steps[step, FIRST_SENT], steps.steps[step, FIRST_SENT] + steps.steps[step, SENT_COUNT]):

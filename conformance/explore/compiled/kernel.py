@@ -1,14 +1,14 @@
-"""The inner loops of the search: global states are rows of integers.
+"""The inner loops of the breadth-first search: they compute the successors of many states, and keep the new ones.
 
-A row holds the id of each component's local state, the id of the remaining budgets, and the ids of the messages in flight,
-padded with -1. Messages are in ascending order, on FIFO links by link and age.
+A global state is a *row* of integers: the id of each component's local state, the id of the remaining budgets, and the ids of
+the messages in flight, padded with -1. Messages are in ascending order, on FIFO links by link and age.
 
-The fingerprint is computed from the sum (modulo 2**64) of one word for each of these ids; under symmetry, from the least sum of
-all renamed images.
+Its *fingerprint* is computed from the sum (modulo 2**64) of one hash value for each of these ids. Under symmetry reduction, the
+least sum of all permutations of the state is used.
 
-`expand` takes any step. `expand_simple` finds the same states several times as fast where every action is one local step.
-
-Local steps that are not known yet are requested, and their row waits.
+explore/worker.py calls one of two loops. `expand` handles any model. `expand_simple` finds the same states several times as
+fast where every action is one local step. Neither calls the system: a local step that is not in the tables yet is requested,
+and its row is expanded again later.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ def expand(
     todo: Any,
     origin: int,
     steps: StepTable,
-    asks: Asks,
+    requests: Asks,
     batch: Batch,
     seen: Fingerprints,
     numbers: Any,
@@ -65,12 +65,12 @@ def expand(
 ) -> tuple[int, int]:
     """Visit the successors of the rows in `todo`.
 
-    Returns the number of new states, and the index in `todo` at which it stopped: early if `found`, `edges` or `asks` is nearly
-    full. Rows are numbered from `origin`, new ones from `first_number`; `store` has all rows if whole rows are compared.
-    `totals` counts successors within the bounds, those outside, rows without any successor, and the steps that each bound
-    and budget has dropped; `taken` counts how often each local step was taken.
+    Returns the number of new states, and the index in `todo` at which it stopped: early if `found`, `edges` or `requests` is
+    nearly full. Rows are numbered from `origin`, new ones from `first_number`; `store` has all rows if whole rows are compared.
+    `totals` counts successors within the bounds, those outside, rows without any successor, and the steps that each bound and
+    budget has dropped; `taken` counts how often each local step was taken.
     """
-    most = batch.word.shape[0]
+    batch_capacity = batch.word.shape[0]
     count = pending = at = 0
     stop = False
     while not stop:
@@ -78,12 +78,12 @@ def expand(
         if not stop:
             number = todo[at]
             at += 1
-            reached = collect(world, rows[number], number, steps, asks, batch, pending)
+            reached = collect(world, rows[number], number, steps, requests, batch, pending)
             if reached >= 0:
-                note_complete(number, batch.tally[0], batch.dropped, batch.tally[OUT], world.bounds, asks, totals)
+                note_complete(number, batch.tally[0], batch.dropped, batch.tally[OUT], world.bounds, requests, totals)
                 pending = reached
             else:
-                stop = note_incomplete(number, asks)
+                stop = note_incomplete(number, requests)
         if pending >= BATCH or stop:
             count = keep_new(
                 world,
@@ -102,7 +102,9 @@ def expand(
                 np.int64(count),
             )
             pending = 0
-            full = count + most > found.rows.shape[0] or (world.numbered and edges.counts[0] + most > edges.source.shape[0])
+            full = count + batch_capacity > found.rows.shape[0] or (
+                world.numbered and edges.counts[0] + batch_capacity > edges.source.shape[0]
+            )
             stop = stop or full
     return count, at
 
@@ -116,7 +118,7 @@ def expand_simple(
     todo: Any,
     steps: StepTable,
     moves: Moves,
-    asks: Asks,
+    requests: Asks,
     batch: Successors,
     seen: Fingerprints,
     found: Found,
@@ -124,7 +126,7 @@ def expand_simple(
     taken: Any,
 ) -> tuple[int, int]:
     """Do the same as `expand` where every action is one local step, and states are not numbered."""
-    most = batch.word.shape[0]
+    batch_capacity = batch.word.shape[0]
     count = pending = at = 0
     stop = False
     while not stop:
@@ -132,15 +134,15 @@ def expand_simple(
         if not stop:
             number = todo[at]
             at += 1
-            end = collect_simple(world, rows[number], reached[number], number, steps, moves, asks, batch, pending)
+            end = collect_simple(world, rows[number], reached[number], number, steps, moves, requests, batch, pending)
             if end >= 0:
                 known = batch.tally[KNOWN]
-                for each in range(known):
-                    taken[batch.known[each]] += 1
-                note_complete(number, end - pending + known, batch.dropped, batch.tally[OUT], world.bounds, asks, totals)
+                for index in range(known):
+                    taken[batch.known[index]] += 1
+                note_complete(number, end - pending + known, batch.dropped, batch.tally[OUT], world.bounds, requests, totals)
                 pending = end
             else:
-                stop = note_incomplete(number, asks)
+                stop = note_incomplete(number, requests)
         if pending >= BATCH or stop:
             count = keep_new_simple(
                 world.components,
@@ -160,28 +162,29 @@ def expand_simple(
                 np.int64(count),
             )
             pending = 0
-            stop = stop or count + most > found.rows.shape[0]
+            stop = stop or count + batch_capacity > found.rows.shape[0]
     return count, at
 
 
 @inlined
-def note_complete(number: Any, inside: Any, dropped: Any, count: Any, bounds: Any, asks: Asks, totals: Any) -> None:
+def note_complete(number: Any, inside: Any, dropped: Any, count: Any, bounds: Any, requests: Asks, totals: Any) -> None:
     """Record a row whose successors are all in the batch. A step that a budget drops is no successor, not even outside."""
     outside = 0
     for at in range(count):
         totals[WITHOUT_SUCCESSOR + dropped[at]] += 1
-        outside += dropped[at] <= bounds
+        if dropped[at] <= bounds:
+            outside += 1
     totals[GENERATED] += inside
     totals[OUTSIDE] += outside
     if inside + outside == 0:
         totals[WITHOUT_SUCCESSOR] += 1
-        asks.ends[asks.counts[ENDS]] = number
-        asks.counts[ENDS] += 1
+        requests.ends[requests.counts[ENDS]] = number
+        requests.counts[ENDS] += 1
 
 
 @inlined
-def note_incomplete(number: Any, asks: Asks) -> Any:
-    """Record a row that must wait for local steps. Returns whether there is no room for further requests."""
-    asks.rows[asks.counts[ROWS]] = number
-    asks.counts[ROWS] += 1
-    return asks.counts[PAIRS] == asks.pairs.shape[0]
+def note_incomplete(number: Any, requests: Asks) -> Any:
+    """Record a row that must wait for local steps. Returns whether the buffer of requests is full."""
+    requests.rows[requests.counts[ROWS]] = number
+    requests.counts[ROWS] += 1
+    return requests.counts[PAIRS] == requests.pairs.shape[0]

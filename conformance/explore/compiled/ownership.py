@@ -1,4 +1,8 @@
-"""Which worker of a distributed search owns a state, and which states an owner has not seen yet."""
+"""Hash partitioning of states for the distributed search (explore/distributed/).
+
+Each state is owned by one worker, chosen by its fingerprint (a 64-bit hash), and only the owner records whether it was visited.
+A sender uses `own` to route its successors, and the owner uses `note_new` to deduplicate them.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from kubeproof.conformance.explore.compiled.tables import Fingerprints, StepTabl
 @loop(over="rows")
 @compiled
 def own(world: World, steps: StepTable, rows: Any, workers: int, words: Any, owners: Any) -> None:
-    """Write the fingerprint and the owner of each row. Owners use the high bits of a fingerprint, so the low ones decide."""
+    """Write the fingerprint and the owner of each row. The low bits decide, since the owner's table uses the high ones."""
     for number in range(rows.shape[0]):
         words[number] = fingerprint_of(world, steps, rows[number])
         owners[number] = words[number] % np.uint64(workers)
@@ -24,6 +28,6 @@ def own(world: World, steps: StepTable, rows: Any, workers: int, words: Any, own
 @loop(over="words")
 @compiled
 def note_new(seen: Fingerprints, words: Any, new: Any) -> None:
-    """Record fingerprints, and write which of them are new. The table must have room."""
+    """Record fingerprints, and write which of them are new. The table must have capacity for all."""
     for number in range(words.shape[0]):
         new[number] = add(seen, words[number])

@@ -1,4 +1,9 @@
-"""Operations on cache lines, as the interpreter does them. Machine code has those of intrinsics.py."""
+"""Plain Python versions of the low-level operations on the hash table of visited states (seen.py).
+
+The table is read one cache line of fingerprints at a time, and written by compare-and-swap. These versions define what the
+operations mean, and run while a small search is still interpreted. They need not be atomic, since interpreted loops hold a
+lock. When the loops are compiled, the functions of the same names in intrinsics.py replace them.
+"""
 
 from __future__ import annotations
 
@@ -26,9 +31,11 @@ def compare_and_swap(array: Any, index: Any, expected: Any, new: Any) -> Any:
 
 @primitive
 def look_at_line(words: Any, line: Any, word: Any) -> Any:
-    """Read a cache line once: bits 0-15 are not 0 if one of its slots holds a word, and the next ones count those taken."""
-    there = words[line : int(line) + LINE].tolist()
-    return np.uint64((int(word) in there) | (LINE - there.count(0)) << 16)
+    """Search a cache line for a word. Bits 0-15 of the result are not 0 if it is there, and the rest counts occupied slots."""
+    slots = words[line : int(line) + LINE].tolist()
+    found_bit = 1 if int(word) in slots else 0
+    occupied = LINE - slots.count(0)
+    return np.uint64(found_bit | occupied << 16)
 
 
 @primitive
@@ -36,7 +43,8 @@ def look_at_short_line(lines: Any, line: Any, low: Any, high: Any) -> Any:
     """Do the same for a line of shortened fingerprints."""
     lows, highs, _ = _split(lines, line)
     is_there = (int(low) & 0xFFFFFFFF, int(high)) in zip(lows.tolist(), highs.tolist(), strict=True)
-    return np.uint64(is_there | np.count_nonzero(highs) << 16)
+    found_bit = 1 if is_there else 0
+    return np.uint64(found_bit | np.count_nonzero(highs) << 16)
 
 
 @primitive

@@ -1,4 +1,12 @@
-"""Rows of global states: copying, inserting messages, fingerprints, and successors after more than one simple step."""
+"""Operations on the integer encoding of a global state, for the compiled search.
+
+A *row* is `[local state of each component..., remaining budgets, messages in flight..., -1...]`, all as ids (kernel.py). The
+first half of this module edits the sorted messages of a row, and computes its fingerprint.
+
+The second half (`build`) constructs the successor after an action that successors.py cannot handle by updating the hash alone:
+a joint event, a *chain* of steps connected by synchronous messages, or anything on FIFO links. It must agree with
+explore/plain.py.
+"""
 
 from __future__ import annotations
 
@@ -48,7 +56,7 @@ def note_dropped(batch: Any, cost: Any) -> None:
 
 @inlined
 def end_of(world: World, row: Any) -> int:
-    """The index after the last message."""
+    """Return the index after the last message."""
     end = world.components + 1
     while end < row.shape[0] and row[end] >= 0:
         end += 1
@@ -56,15 +64,15 @@ def end_of(world: World, row: Any) -> int:
 
 
 @inlined
-def copy_without(world: World, row: Any, place: Any, new: Any) -> int:
-    """Copy a row without the message at `place` (-1: with all). Returns the end of the messages; the rest is not written."""
+def copy_without(world: World, row: Any, position: Any, new: Any) -> int:
+    """Copy a row without the message at `position` (-1: none). Returns the end of the messages; the rest is not written."""
     for at in range(world.components + 1):
         new[at] = row[at]
     end = world.components + 1
     for at in range(world.components + 1, row.shape[0]):
         if row[at] < 0:
             break
-        if at != place:
+        if at != position:
             new[end] = row[at]
             end += 1
     return end
@@ -72,43 +80,44 @@ def copy_without(world: World, row: Any, place: Any, new: Any) -> int:
 
 @inlined
 def pad(row: Any, end: Any) -> None:
-    """Clear the places after the last message."""
-    for place in range(end, row.shape[0]):
-        row[place] = -1
+    """Clear the slots after the last message."""
+    for position in range(end, row.shape[0]):
+        row[position] = -1
 
 
 @compiled
 def contains(row: Any, first: int, end: int, message: Any) -> bool:
-    """Whether a message is among those in flight."""
-    place = first
-    while place < end and row[place] != message:
-        place += 1
-    return place < end
+    """Return whether a message is among those in flight."""
+    position = first
+    while position < end and row[position] != message:
+        position += 1
+    return position < end
 
 
 @compiled
 def insert(world: World, link: Any, row: Any, end: int, message: Any) -> int:
     """Insert a message in order: on FIFO links after all others of its link. Returns the new end."""
-    place = end
+    position = end
     first = world.components + 1
     if world.fifo:
-        while place > first and link[row[place - 1]] > link[message]:
-            place -= 1
+        while position > first and link[row[position - 1]] > link[message]:
+            position -= 1
     else:
-        while place > first and row[place - 1] > message:
-            place -= 1
-    for other in range(end, place, -1):
+        while position > first and row[position - 1] > message:
+            position -= 1
+    for other in range(end, position, -1):
         row[other] = row[other - 1]
-    row[place] = message
+    row[position] = message
     return end + 1
 
 
 @compiled
 def is_full(world: World, link: Any, row: Any, end: int, message: Any) -> bool:
-    """Whether the FIFO link of a message is full."""
+    """Return whether the FIFO link of a message is full."""
     count = 0
-    for place in range(world.components + 1, end):
-        count += link[row[place]] == link[message]
+    for position in range(world.components + 1, end):
+        if link[row[position]] == link[message]:
+            count += 1
     return count >= world.link_max
 
 
@@ -116,46 +125,46 @@ def is_full(world: World, link: Any, row: Any, end: int, message: Any) -> bool:
 def cut(world: World, link: Any, row: Any, end: int, component: Any, others: Any) -> int:
     """Remove the messages in flight between a component and `others`, a bit set. Returns the new end."""
     kept = world.components + 1
-    for place in range(world.components + 1, end):
-        sender = link[row[place]] // world.components - 1
-        receiver = link[row[place]] % world.components
+    for position in range(world.components + 1, end):
+        sender = link[row[position]] // world.components - 1
+        receiver = link[row[position]] % world.components
         lost = (sender == component and others >> receiver & 1) or (receiver == component and others >> sender & 1)
         if not lost:
-            row[kept] = row[place]
+            row[kept] = row[position]
             kept += 1
     return kept
 
 
 @inlined
 def sum_of(world: World, steps: StepTable, row: Any, image: int) -> Any:
-    """The sum of the words of a renamed image, without the word of the budgets."""
+    """Return the sum of the hash values of one permutation of a row, without that of the budgets."""
     word = np.uint64(0)
     for component in range(world.components):
         word += steps.local_words[row[component], image]
     position = 0
-    for place in range(world.components + 1, row.shape[0]):
-        message = row[place]
+    for column in range(world.components + 1, row.shape[0]):
+        message = row[column]
         if message < 0:
             break
         if not world.fifo:
             word += steps.message_words[message, image]
             continue
-        follows = place > world.components + 1 and steps.link[row[place - 1]] == steps.link[message]
-        position = position + 1 if follows else 0
+        is_same_link = column > world.components + 1 and steps.link[row[column - 1]] == steps.link[message]
+        position = position + 1 if is_same_link else 0
         word += queued_word(steps.message_words[message, image], position)
     return word
 
 
 @compiled
 def fingerprint(word: Any) -> Any:
-    """The fingerprint of a sum, never 0."""
+    """Turn a sum of hash values into a fingerprint, which is never 0."""
     word = mix(word)
     return word if word != 0 else np.uint64(1)
 
 
 @compiled
 def fingerprint_of(world: World, steps: StepTable, row: Any) -> Any:
-    """The fingerprint of a whole row."""
+    """Return the fingerprint of a whole row."""
     least = MOST
     for image in range(world.images):
         least = min(least, sum_of(world, steps, row, image))
@@ -175,7 +184,7 @@ def note_first(world: World, steps: StepTable, row: Any, seen: Fingerprints, num
 
 @compiled
 def ask(asks: Asks, local: Any, message: Any) -> None:
-    """Request a missing step, if there is room."""
+    """Request a missing step, unless the buffer of requests is full."""
     count = asks.counts[PAIRS]
     if count < asks.pairs.shape[0] and add_key(asks.keys, pair_key(local, message)):
         asks.pairs[count, 0] = local
@@ -187,12 +196,12 @@ def ask(asks: Asks, local: Any, message: Any) -> None:
 def build(
     world: World,
     row: Any,
-    place: int,
-    left: int,
+    position: int,
+    budget_after: int,
     step: int,
     via: int,
     steps: StepTable,
-    asks: Asks,
+    requests: Asks,
     batch: Batch,
     entry: int,
 ) -> Any:
@@ -203,23 +212,23 @@ def build(
     new = batch.built[entry]
     if step != NOT_ENABLED:
         batch.chain[entry, 0] = step
-        return take_chain(world, row, place, left, steps, asks, batch, entry, np.int64(1))
+        return take_chain(world, row, position, budget_after, steps, requests, batch, entry, np.int64(1))
     if via >= VIA_JOINT:
         length = joint_steps(world, row, via - VIA_JOINT, steps, batch, entry)
         if length < 0:
             return BLOCKED
-        return take_chain(world, row, place, left, steps, asks, batch, entry, np.int64(length))
-    end = copy_without(world, row, place if via == VIA_DROP else -1, new)
+        return take_chain(world, row, position, budget_after, steps, requests, batch, entry, np.int64(length))
+    end = copy_without(world, row, position if via == VIA_DROP else -1, new)
     if via == VIA_DUPLICATE:
         if end == new.shape[0]:
             return -MESSAGES_COST
-        if world.fifo and is_full(world, steps.link, new, end, row[place]):
+        if world.fifo and is_full(world, steps.link, new, end, row[position]):
             return -LINK_COST
-        for at in range(end, place, -1):
+        for at in range(end, position, -1):
             new[at] = new[at - 1]
         end += 1
     pad(new, end)
-    new[world.components] = left
+    new[world.components] = budget_after
     batch.chain_length[entry] = 0
     return REACHED
 
@@ -241,21 +250,29 @@ def joint_steps(world: World, row: Any, event: Any, steps: StepTable, batch: Bat
 
 @compiled
 def take_chain(
-    world: World, row: Any, place: int, left: int, steps: StepTable, asks: Asks, batch: Batch, entry: int, length: int
+    world: World,
+    row: Any,
+    position: int,
+    budget_after: int,
+    steps: StepTable,
+    requests: Asks,
+    batch: Batch,
+    entry: int,
+    length: int,
 ) -> Any:
     """Take the first steps of `batch.chain[entry]` together, then those for the synchronous messages that are sent.
 
-    The message at `place` is consumed (-1: none). Builds the row, and returns REACHED if it is a successor.
+    The message at `position` is consumed (-1: none). Builds the row, and returns REACHED if it is a successor.
     """
     for number in range(length):
         cost = steps.steps[batch.chain[entry, number], COST]
         if 0 < cost <= world.bounds:
             return -cost
-    if left < 0:
-        return left
+    if budget_after < 0:
+        return budget_after
     new = batch.built[entry]
-    end = copy_without(world, row, place, new)
-    new[world.components] = left
+    end = copy_without(world, row, position, new)
+    new[world.components] = budget_after
     head = tail = 0
     for number in range(length):
         tail = take(steps, batch, new, batch.chain[entry, number], tail)
@@ -275,20 +292,20 @@ def take_chain(
         local = new[steps.destination[message]]
         step = look_up(steps.keys, steps.values, pair_key(local, message))
         if step == MISSING:
-            ask(asks, local, message)
+            ask(requests, local, message)
             return INCOMPLETE
         if step == NOT_ENABLED:
             return BLOCKED
         if steps.steps[step, COST]:  # receiving is free, unless it is beyond a bound
             return -steps.steps[step, COST]
         if length >= world.chain_max:
-            asks.counts[ENDLESS] = batch.chain[entry, 0]
+            requests.counts[ENDLESS] = batch.chain[entry, 0]
             return INCOMPLETE
         batch.chain[entry, length] = step
         length += 1
         tail = take(steps, batch, new, step, tail)
         end = cut_by(world, steps, new, end, step)
-    if not are_named(world, steps, new, asks):
+    if not are_named(world, steps, new, requests):
         return INCOMPLETE
     pad(new, end)
     batch.chain_length[entry] = length
@@ -298,14 +315,14 @@ def take_chain(
 
 
 @inlined
-def are_named(world: World, steps: StepTable, row: Any, asks: Asks) -> Any:
-    """Whether all local states of a row have their words. The events of the others are requested, and with these the words."""
-    named = True
+def are_named(world: World, steps: StepTable, row: Any, requests: Asks) -> Any:
+    """Return whether all local states of a row have hash values. Requesting the events of the others provides theirs."""
+    is_complete = True
     for component in range(world.components):
         if steps.local_words[row[component], 0] == 0:
-            ask(asks, row[component], MISSING)
-            named = False
-    return named
+            ask(requests, row[component], MISSING)
+            is_complete = False
+    return is_complete
 
 
 @inlined

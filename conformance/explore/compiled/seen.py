@@ -1,4 +1,11 @@
-"""Look-up and insertion in the table of visited fingerprints (explore/seen.py), by several threads at once."""
+"""Lookup and insertion in the set of visited states, a hash table of 64-bit fingerprints that threads share without a lock.
+
+The table is far larger than the processor's caches, so the cost of a lookup is that of a memory access. Each bucket is
+therefore one cache *line*, which is prefetched and then compared as a whole. A very large table stores *shortened*
+fingerprints, without the bits that the number of their line implies.
+
+`Fingerprints` in tables.py describes the layout, and explore/seen.py allocates and resizes the table.
+"""
 
 from __future__ import annotations
 
@@ -19,23 +26,23 @@ from kubeproof.conformance.explore.compiled.tables import LINE, OVERHANG, SHORT_
 _FOUND = np.uint64(0xFFFF)
 _LOW = np.uint64(0xFFFFFFFF)
 AHEAD = 24
-"""So many look-ups take longer than a cache line needs to arrive from memory."""
+"""This many lookups take longer than a cache line needs to arrive from memory."""
 
 
 @compiled
 def first_slot(words: Any, word: Any) -> Any:
-    """The slot at which the search for a fingerprint begins: the first of a cache line."""
+    """Return the slot at which the search for a fingerprint starts, which is the first of a cache line."""
     return (((word >> np.uint64(32)) * np.uint64(words.shape[0] - OVERHANG)) >> np.uint64(32)) & ~np.uint64(LINE - 1)
 
 
 @compiled
 def shortened(lines: Any, word: Any) -> Any:
-    """The first index of a fingerprint's line, and the part of its high half that the line's number does not tell, 1 to 255.
+    """Return the first index of a fingerprint's line, and the part of its high half that the line does not imply (1 to 255).
 
-    High halves in the same line differ by that, because there are at least 2**32 / 255 lines.
+    That part distinguishes all high halves in one line, because there are at least 2**32 / 255 lines.
     """
-    place = (word >> np.uint64(32)) * np.uint64(lines.shape[0] // LINE)
-    return (place >> np.uint64(32)) * np.uint64(LINE), (((place & _LOW) * np.uint64(255)) >> np.uint64(32)) + np.uint64(1)
+    scaled = (word >> np.uint64(32)) * np.uint64(lines.shape[0] // LINE)
+    return (scaled >> np.uint64(32)) * np.uint64(LINE), (((scaled & _LOW) * np.uint64(255)) >> np.uint64(32)) + np.uint64(1)
 
 
 @compiled
@@ -49,10 +56,10 @@ def fetch(seen: Fingerprints, word: Any) -> None:
 
 @compiled
 def list_unseen(seen: Fingerprints, words: Any, first: int, unseen: Any) -> int:
-    """Look at as many fingerprints from `first` on as `unseen` has room for. List those that are not in their first line.
+    """Probe up to `len(unseen)` fingerprints from `first` on, and list those that are not in their first line in `unseen`.
 
-    Returns their number. The loop is short and has no branch that depends on a line, so that the processor's look-ups of their
-    pages overlap.
+    Returns their number. The loop is short and adds a bool instead of branching on the contents of a line, so that the
+    processor's lookups of their pages overlap.
     """
     count = 0
     for at in range(first, min(first + unseen.shape[0], words.shape[0])):
@@ -67,7 +74,7 @@ def list_unseen(seen: Fingerprints, words: Any, first: int, unseen: Any) -> int:
 
 @compiled
 def is_in_line(seen: Fingerprints, word: Any) -> Any:
-    """Whether a fingerprint is in its first line."""
+    """Return whether a fingerprint is in its first line."""
     if seen.lines.shape[0] > 0:
         line, high = shortened(seen.lines, word)
         return look_at_short_line(seen.lines, line, word, high) & _FOUND != 0
@@ -76,10 +83,10 @@ def is_in_line(seen: Fingerprints, word: Any) -> Any:
 
 @compiled
 def add(seen: Fingerprints, word: Any) -> bool:
-    """Add a fingerprint. Returns whether it is new.
+    """Add a fingerprint, and return whether it is new.
 
-    Several threads may call this at once: lines fill from the front, so if the place after those that were read is still empty,
-    nobody has added anything to the line.
+    Several threads may call this concurrently. Lines fill from the front, so if the slot after those that were read is still
+    empty, no other thread has added anything to the line.
     """
     if seen.lines.shape[0] > 0:
         line, high = shortened(seen.lines, word)
@@ -106,7 +113,7 @@ def add(seen: Fingerprints, word: Any) -> bool:
 
 @inlined
 def find_or_add(words: Any, word: Any) -> Any:
-    """The slot of a fingerprint, and whether it is new."""
+    """Add a fingerprint if it is new, and return its slot and whether it was. This is not thread-safe."""
     slot = first_slot(words, word)
     while words[slot] != 0:
         if words[slot] == word:
@@ -143,9 +150,9 @@ def copy_numbered(words: Any, numbers: Any, larger: Any, larger_numbers: Any) ->
 def copy_lines(lines: Any, first: int, count: int, larger: Fingerprints) -> None:
     """Put the fingerprints of some lines into a larger table. These are the lines from `first` on of a table with `count`."""
     for line in range(lines.shape[0] // LINE):
-        for place in range(SHORT_LINE):
-            low = (lines[line * LINE + place // 2] >> np.uint64(place % 2 * 32)) & _LOW
-            high = (lines[line * LINE + 6 + place // 8] >> np.uint64(place % 8 * 8)) & np.uint64(255)
+        for slot in range(SHORT_LINE):
+            low = (lines[line * LINE + slot // 2] >> np.uint64(slot % 2 * 32)) & _LOW
+            high = (lines[line * LINE + 6 + slot // 8] >> np.uint64(slot % 8 * 8)) & np.uint64(255)
             if high == 0:
                 break
             # The least high half that lies in this line, and in it at this place: see `shortened`.

@@ -1,18 +1,21 @@
-"""Successors where every action is one local step: unordered links, and no joint event or synchronous call.
+"""The fast path for computing successors, where every action is one step of one component.
 
-They have the same fingerprints as those of `successors.py`, but only the rows of new states are built. The fingerprint of a
-state is computed from the sum (modulo 2**64) of one word for each id in its row, so the sum after a step is the old one plus a
-difference that depends on the step alone. These differences stand side by side with all else that a successor needs.
-The sum of a row is computed anew when it is expanded: at 7 to 27 ns a row that is 2 to 3 % of a search, and rows that keep it
-would be longer by 8 bytes.
+kernel.py uses it for models with unordered links, and without joint events or synchronous calls. It yields the same
+fingerprints as successors.py, and saves time in two ways.
 
-Many successors are visited anyway. They are counted, but not looked up:
+Incremental hashing: the fingerprint of a state is computed from the sum (modulo 2**64) of one hash value for each id in its
+row. The sum after a step is the old one plus a difference that depends on the step alone (explore/moves.py), so only the rows
+of new states are built. The sum of a row is computed anew when it is expanded: at 7 to 27 ns a row that is 2 to 3 % of a
+search, and storing it would make rows longer by 8 bytes.
+
+Skipped lookups: successors that are certain to be visited anyway are counted, but not looked up. These are:
 
 - the state itself, if a step changes nothing
-- where the last step was taken by one component and the next one could have been taken before it, by a component with a lower
-  number or by the network. Why no state is missed: let T be first found at some level. Of all steps to T from the level before,
-  take one of the component with the highest number. If it were left out, the last two steps could change places, and a component
-  with a higher number would take the last step to T. (Under symmetry, components have no fixed numbers, so nothing is left out.)
+- successors by a step that commutes with the previous one: it could have been taken before it, by a component with a lower
+  number or by the network. No state is missed: let T be first found at some level. Of all steps to T from the level before,
+  take one of the component with the highest number. If it were skipped, the last two steps could be swapped, and a component
+  with a higher number would take the last step to T. (Under symmetry, components have no fixed numbers, so this does not
+  apply.)
 """
 
 from __future__ import annotations
@@ -71,15 +74,15 @@ def collect(
     number: Any,
     steps: StepTable,
     moves: Moves,
-    asks: Asks,
+    requests: Asks,
     batch: Successors,
     pending: Any,
 ) -> int:
     """Add the successors of one row to the batch. Returns its new length, -1 if a local step is missing."""
     components = world.components
     reached = np.int64(reached) if world.images == 1 else np.int64(0)
-    last = (reached & REACHED_BY) - 1
-    room_before = row.shape[0] - (reached >> ROOM_SHIFT & 1)
+    last_component = (reached & REACHED_BY) - 1
+    capacity_before = row.shape[0] - (reached >> ROOM_SHIFT & 1)
     budget = row[components]
     total = np.uint64(0)
     for component in range(components):
@@ -96,50 +99,57 @@ def collect(
         local = row[component]
         first = steps.events[local, 0]
         if first == MISSING:
-            ask(asks, local, MISSING)
+            ask(requests, local, MISSING)
             complete = False
             continue
         for event in range(first, first + steps.events[local, 1]):
-            left = steps.after_cost[budget, np.uint32((moves.events[event, 0] >> COST_SHIFT) & _BYTE)]
-            if left >= 0:
-                room = room_before if component < last else 0
-                pending = add_step(world, row, end, room, number, steps, moves.events, event, -1, left, total, batch, pending)
+            budget_after = steps.after_cost[budget, np.uint32((moves.events[event, 0] >> COST_SHIFT) & _BYTE)]
+            if budget_after >= 0:
+                skip_up_to = capacity_before if component < last_component else 0
+                pending = add_step(
+                    world, row, end, skip_up_to, number, steps, moves.events, event, -1, budget_after, total, batch, pending
+                )
             else:
-                note_dropped(batch, -left)
-    for place in range(components + 1, end):
-        message = row[place]
-        if place > components + 1 and row[place - 1] == message:
+                note_dropped(batch, -budget_after)
+    for position in range(components + 1, end):
+        message = row[position]
+        if position > components + 1 and row[position - 1] == message:
             continue
         local = row[steps.destination[message]]
         slot = (np.uint64(local) * _SPREAD + np.uint64(message)) & np.uint64(moves.received.shape[0] - 1)
         is_known = moves.received[slot, 0] >> LOCAL_SHIFT == np.uint64(local + 1)
         if not is_known and not remember(world.kept, steps, moves.received, slot, local, message):
-            ask(asks, local, message)
+            ask(requests, local, message)
             complete = False
             continue
-        was_sent_before = place <= components + NEW_MAX and reached >> (NEW_SHIFT + place - components - 1) & 1 == 0
+        # `reached` has a bit for each of the first NEW_MAX messages, which is set if the last step has sent it.
+        was_sent_before = position <= components + NEW_MAX and reached >> (NEW_SHIFT + position - components - 1) & 1 == 0
         if moves.received[slot, 0] & _STEP != 0:
-            room = room_before if was_sent_before and steps.destination[message] < last else 0
-            pending = add_step(world, row, end, room, number, steps, moves.received, slot, place, budget, total, batch, pending)
-        for loss in range(2):
-            cost = world.duplicate_cost if loss else world.drop_cost
+            skip_up_to = capacity_before if was_sent_before and steps.destination[message] < last_component else 0
+            pending = add_step(
+                world, row, end, skip_up_to, number, steps, moves.received, slot, position, budget, total, batch, pending
+            )
+        # The network may drop the message (0) or duplicate it (1).
+        for added_copies in range(2):
+            cost = world.duplicate_cost if added_copies else world.drop_cost
             if cost < 0:
                 continue
-            left = steps.after_cost[budget, cost]
-            if left < 0:
-                note_dropped(batch, -left)
+            budget_after = steps.after_cost[budget, cost]
+            if budget_after < 0:
+                note_dropped(batch, -budget_after)
                 continue
-            if loss and end == row.shape[0]:
+            if added_copies and end == row.shape[0]:
                 note_dropped(batch, MESSAGES_COST)
                 continue
-            if last >= 0 and was_sent_before and not world.kept and end + loss <= room_before:
+            # The network could have done this before the last step, so the successor is also reached in that order.
+            if last_component >= 0 and was_sent_before and not world.kept and end + added_copies <= capacity_before:
                 note_known(batch, DROPPED)
                 continue
-            sign = _PLUS if loss else _MINUS
+            sign = _PLUS if added_copies else _MINUS
             least = total + sign * steps.message_words[message, 0]
             if world.images > 1:
                 least = least_image(least, batch.sums, steps.message_words, message, 0, sign)
-            pending = add(steps, number, DOUBLED if loss else DROPPED, place, left, least, batch, pending)
+            pending = add(steps, number, DOUBLED if added_copies else DROPPED, position, budget_after, least, batch, pending)
     return pending if complete else -1
 
 
@@ -165,7 +175,7 @@ def add_images(row: Any, components: int, local_words: Any, message_words: Any, 
 
 @compiled
 def least_image(least: Any, sums: Any, changes: Any, at: Any, first: int, sign: Any) -> Any:
-    """The least sum of all images after a change, given by a row of `changes` from the column `first` on."""
+    """Return the least sum of all images after a change, which is a row of `changes` from the column `first` on."""
     for image in range(1, sums.shape[0]):
         least = min(least, sums[image] + sign * changes[at, first + image])
     return least
@@ -173,7 +183,7 @@ def least_image(least: Any, sums: Any, changes: Any, at: Any, first: int, sign: 
 
 @compiled
 def remember(kept: bool, steps: StepTable, received: Any, slot: Any, local: Any, message: Any) -> bool:
-    """Write the move for a message to its slot, in place of another. Returns whether the step is known."""
+    """Write the move for a message to its slot of the cache, replacing another. Returns whether the step is known."""
     step = look_up(steps.keys, steps.values, pair_key(local, message))
     if step == MISSING:
         return False
@@ -188,7 +198,7 @@ def remember(kept: bool, steps: StepTable, received: Any, slot: Any, local: Any,
 
 @compiled
 def not_in_flight(row: Any, first: int, end: int, step: Any, sends: Any, message_words: Any) -> tuple[int, Any]:
-    """The number of messages of a step that are not in flight yet, and the sum of their words."""
+    """Return the number of a step's messages that are not in flight yet, and the sum of their words."""
     count = 0
     word = np.uint64(0)
     for at in range(step[FIRST_SENT], step[FIRST_SENT] + step[SENT_COUNT]):
@@ -203,39 +213,40 @@ def add_step(
     world: World,
     row: Any,
     end: Any,
-    room: Any,
+    skip_up_to: Any,
     number: Any,
     steps: StepTable,
     moves: Any,
     move: Any,
-    place: Any,
-    left: Any,
+    position: Any,
+    budget_after: Any,
     total: Any,
     batch: Successors,
     pending: Any,
 ) -> Any:
-    """Add the successor after a local step for the message at `place`, -1 for an event of the component.
+    """Add the successor after a local step for the message at `position`, which is -1 for an event of the component.
 
-    It is visited anyway if its messages end within `room`.
+    The lookup is skipped if the successor's messages end within `skip_up_to`. That is 0 unless the step commutes with the
+    previous one.
     """
     info = moves[move, 0]
     step = np.int64(info & _STEP)
-    more = np.int64((info >> SENT_SHIFT) & _BYTE)
+    added_messages = np.int64((info >> SENT_SHIFT) & _BYTE)
     least = total + moves[move, 1]
     if world.kept:
-        more, sent = not_in_flight(row, world.components + 1, end, steps.steps[step], steps.sends, steps.message_words)
+        added_messages, sent = not_in_flight(row, world.components + 1, end, steps.steps[step], steps.sends, steps.message_words)
         least += sent
-    elif place >= 0:
-        more -= 1
-    if end + more > row.shape[0]:
+    elif position >= 0:
+        added_messages -= 1
+    if end + added_messages > row.shape[0]:
         note_dropped(batch, MESSAGES_COST)
         return pending
-    if end + more <= room or (least == total and left == row[world.components]):
+    if end + added_messages <= skip_up_to or (least == total and budget_after == row[world.components]):
         note_known(batch, step)
         return pending
     if world.images > 1:
         least = least_image(least, batch.sums, moves, move, 1, _PLUS)
-    return add(steps, number, step, place, left, least, batch, pending)
+    return add(steps, number, step, position, budget_after, least, batch, pending)
 
 
 @inlined
@@ -243,18 +254,18 @@ def add(
     steps: StepTable,
     number: Any,
     step: Any,
-    place: Any,
-    left: Any,
+    position: Any,
+    budget_after: Any,
     least: Any,
     batch: Successors,
     pending: Any,
 ) -> Any:
     """Add a successor to the batch."""
-    batch.word[pending] = fingerprint(least + steps.budget_words[left])
+    batch.word[pending] = fingerprint(least + steps.budget_words[budget_after])
     batch.origin[pending, ROW] = number
     batch.origin[pending, STEP] = step
-    batch.origin[pending, PLACE] = place
-    batch.origin[pending, LEFT] = left
+    batch.origin[pending, PLACE] = position
+    batch.origin[pending, LEFT] = budget_after
     return pending + 1
 
 
@@ -287,34 +298,37 @@ def keep_new(
                 new = new_rows[count]
                 new[components] = origin[entry, LEFT]
                 step = origin[entry, STEP]
-                place = origin[entry, PLACE]
-                changed[count], reached[count] = build(components, kept, row, steps, sends, step, place, new)
+                position = origin[entry, PLACE]
+                changed[count], reached[count] = build(components, kept, row, steps, sends, step, position, new)
                 count += 1
     return count
 
 
 @inlined
-def build(components: Any, kept: Any, row: Any, steps: Any, sends: Any, step: Any, taken: Any, new: Any) -> Any:
+def build(components: Any, kept: Any, row: Any, steps: Any, sends: Any, step: Any, message_position: Any, new: Any) -> Any:
     """Write local states and messages of a successor. Returns the component whose state has changed, and how it was reached."""
     for component in range(components):
         new[component] = row[component]
     end = components + 1
-    for place in range(components + 1, row.shape[0]):
-        message = row[place]
+    for position in range(components + 1, row.shape[0]):
+        message = row[position]
         if message < 0:
             break
-        if place != taken or step == DOUBLED or (kept and step != DROPPED):
+        if position != message_position or step == DOUBLED or (kept and step != DROPPED):
             new[end] = message
             end += 1
-        if place == taken and step == DOUBLED:
+        if position == message_position and step == DOUBLED:
             new[end] = message
             end += 1
     component = UNCHANGED
-    reached = new_ones = np.int64(0)
+    reached = sent_bits = np.int64(0)
     if step > 0:
         component = steps[step, COMPONENT]
         if component < REACHED_BY:
-            reached = component + 1 + (np.int64(taken >= 0 and not kept and steps[step, SENT_COUNT] == 0) << ROOM_SHIFT)
+            # tables.py describes these bits.
+            reached = (
+                component + 1 + (np.int64(message_position >= 0 and not kept and steps[step, SENT_COUNT] == 0) << ROOM_SHIFT)
+            )
         new[component] = steps[step, STATE]
         if new[component] == row[component]:
             component = UNCHANGED
@@ -322,15 +336,16 @@ def build(components: Any, kept: Any, row: Any, steps: Any, sends: Any, step: An
             message = sends[at]
             if kept and contains(new, components + 1, end, message):
                 continue
-            place = end
-            while place > components + 1 and new[place - 1] > message:
-                new[place] = new[place - 1]
-                place -= 1
-            new[place] = message
+            position = end
+            while position > components + 1 and new[position - 1] > message:
+                new[position] = new[position - 1]
+                position -= 1
+            new[position] = message
             end += 1
-            if place <= components + NEW_MAX:
-                bit = np.int64(1) << (place - components - 1)
-                new_ones = (new_ones & (bit - 1)) | bit | (new_ones & -bit) << 1
-    for place in range(end, row.shape[0]):
-        new[place] = -1
-    return component, (reached | new_ones << NEW_SHIFT) & 0xFFFF
+            if position <= components + NEW_MAX:
+                bit = np.int64(1) << (position - components - 1)
+                # Insert a set bit for this message, and shift those of the later messages as the messages were shifted.
+                sent_bits = (sent_bits & (bit - 1)) | bit | (sent_bits & -bit) << 1
+    for position in range(end, row.shape[0]):
+        new[position] = -1
+    return component, (reached | sent_bits << NEW_SHIFT) & 0xFFFF

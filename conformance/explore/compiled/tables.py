@@ -1,4 +1,15 @@
-"""The arrays that the compiled search reads and writes, and the meaning of their columns."""
+"""The data layout of the compiled search: the arrays that it reads and writes, and the meaning of their columns.
+
+Compiled code cannot use the system's Python objects, so everything is an integer id in an array, and related arrays are grouped
+in named tuples. The terms are:
+
+- *row*: a global state, as the ids of all local states, of the remaining budgets, and of the messages in flight
+- *step*: the cached reaction of one component to an event or a message
+- *word*: the 64-bit hash value of one id; the *fingerprint* of a state is computed from the sum of its words
+- *image*: a state with its interchangeable components permuted, for symmetry reduction
+- *cost*: what a step takes from the budgets of faults (explore/budgets.py)
+- *via*: the label of an edge, which tells the action that it stands for
+"""
 
 from __future__ import annotations
 
@@ -20,7 +31,7 @@ LINE = 8
 SHORT_LINE = 12
 """The number of shortened fingerprints in a cache line."""
 BATCH = 1 << 12
-"""Successors that are looked up together. Look-ups push the tables of steps out of the caches, so the two take long turns."""
+"""The number of successors that are looked up together. It is large, as lookups evict the tables of steps from the caches."""
 # Limits for one local state and for one step. Batches have room for a row in which all components reach them.
 EVENTS_MAX = 64
 SENDS_MAX = 64
@@ -132,10 +143,10 @@ class Batch(NamedTuple):
 
 
 class Moves(NamedTuple):
-    """What a successor needs of a local step, side by side: `info`, and for each image the difference that it makes to the sum.
+    """The local steps, packed for simple.py. A row has the word `info`, then for each image the step's difference to the sum.
 
-    `events` has the moves of `StepTable.event_steps`. `received` has those for messages, each at a place that depends on the
-    local state and the message; of two with the same place the last one is remembered.
+    `events` has the moves of `StepTable.event_steps`. `received` is a direct-mapped cache of those for messages: the slot
+    depends on the local state and the message, and a later move replaces an earlier one.
 
     Bits of `info`: 0-23 the step, 24-31 the number of messages sent, 32-39 the cost, 40-63 the local state + 1.
     """
@@ -158,11 +169,12 @@ NEW_MAX = 9
 
 
 class Successors(NamedTuple):
-    """Successors whose fingerprints are about to be looked up: `word` has these, `origin` what their rows are built from.
+    """The batch of simple.py: `word` has the fingerprints to look up, and `origin` what their rows are built from.
 
-    Columns of `origin`: the parent, the local step, the place of its message (-1: none), and the remaining budget. `unseen` lists
-    those of a part that the first look does not find. The other fields are work space for the current row: the `sums` of its
-    images, the steps to `known` successors, which need no look, the costs of `dropped` steps, and the numbers of both (`tally`).
+    Columns of `origin`: the parent, the local step, the position of its message (-1: none), and the remaining budget. `unseen`
+    lists the entries that the first probe has not found. The other fields are work space for the current row: the `sums` of its
+    images, the steps to `known` successors, which need no lookup, the costs of `dropped` steps, and the numbers of both
+    (`tally`).
     """
 
     word: Words

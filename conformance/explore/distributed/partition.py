@@ -1,6 +1,10 @@
-"""The states that one worker owns: it alone decides whether they are new, and expands them.
+"""One worker of the distributed search, with its share of the state space.
 
-A worker needs no code of the system, only the tables of local steps, which are the same everywhere.
+A state belongs to the worker that its fingerprint (a 64-bit hash) selects. That worker alone decides whether the state is new
+(`receive`), and computes its successors, which it returns in one batch per owner (`expand`).
+
+A worker needs no code of the system, only the tables of cached local steps, which are the same everywhere. It reports missing
+steps, and the local states whose invariants must be checked, to the coordinator, which calls these methods by name.
 """
 
 from __future__ import annotations
@@ -24,9 +28,9 @@ from kubeproof.conformance.explore.worker import FOUND_MAX, Task, Worker
 from kubeproof.conformance.run.limits import Limits
 
 TASKS_AT_ONCE = 4
-"""Pieces of the level that are expanded before missing steps are reported."""
+"""The number of pieces of the level that are expanded before missing steps are reported."""
 SENT_MAX = 1 << 22
-"""Successors that a worker remembers to have sent: their owners need not see them again."""
+"""The number of sent successors that a worker remembers, to avoid sending them again."""
 
 
 class Expanded(NamedTuple):
@@ -46,7 +50,7 @@ class Batch(NamedTuple):
 
 
 def outline(model: Model) -> Model:
-    """The model without its system and properties, which cannot always be sent, and which workers do not use."""
+    """Return the model without its system and properties, which cannot always be pickled, and which workers do not use."""
     return replace(
         model,
         system=cast(System, None),
@@ -65,7 +69,7 @@ def outline(model: Model) -> Model:
 
 
 class Partition:
-    """Worker `number` of `workers`. `model` is an outline."""
+    """The worker with this `number` among `workers`. Its `model` comes from `outline`."""
 
     def __init__(self, number: int, workers: int, model: Model, world: World, limits: Limits) -> None:
         width = len(model.component_names) + 1 + model.messages_max
@@ -90,7 +94,7 @@ class Partition:
         self._tasks: deque[Task] = deque()
 
     def turn(self) -> tuple[None]:
-        """Begin to expand the states that were received."""
+        """Start the next level, which consists of the states that were received."""
         self._level.turn()
         self._depth += 1
         every_row = np.arange(PIECE, dtype=np.int32)
@@ -137,9 +141,9 @@ class Partition:
             fresh = rows[new]
             for start in range(0, len(fresh), PIECE):
                 piece = fresh[start : start + PIECE]
-                room = self._level.room(0, len(piece))
-                room.rows[: len(piece)] = piece
-                room.reached[: len(piece)] = 0
+                buffers = self._level.room(0, len(piece))
+                buffers.rows[: len(piece)] = piece
+                buffers.reached[: len(piece)] = 0
                 self._level.keep(0, len(piece))
             self._count += len(fresh)
             found += len(fresh)
@@ -151,11 +155,11 @@ class Partition:
         return self.receive(batch)
 
     def counts(self) -> tuple[Numbers, Numbers]:
-        """The totals, and how often each local step was taken."""
+        """Return the totals, and how often each local step was taken."""
         return self._worker.totals, self._worker.taken
 
     def _known(self, version: int, steps: StepTable) -> KnownSteps:
-        """The steps, copied when they are new."""
+        """Return this worker's copy of the steps, which is renewed when the version changes."""
         if self._steps is None or version != self._version:
             table = StepTable(*map(np.array, steps))
             self._version = version
@@ -164,13 +168,13 @@ class Partition:
         return self._steps
 
     def _batches(self, table: StepTable) -> list[Batch]:
-        """The states that were found since the last call, by owner."""
+        """Return the states that were found since the last call, by owner."""
         self._made.turn()
         parts = [self._divided(table, piece.rows()) for piece in self._made.pieces()]
         empty = Batch(np.empty((0, 0), np.int32), np.empty(0, np.uint64))
         if not parts:
             return [empty] * self._workers
-        return [Batch(*map(np.concatenate, zip(*each, strict=True))) for each in zip(*parts, strict=True)]
+        return [Batch(*map(np.concatenate, zip(*owner_parts, strict=True))) for owner_parts in zip(*parts, strict=True)]
 
     def _divided(self, table: StepTable, rows: Ints) -> list[Batch]:
         words: Words = np.empty(len(rows), np.uint64)
