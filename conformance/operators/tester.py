@@ -1,4 +1,10 @@
-"""The work of one worker: runs a test in the harness, and checks it with the oracles."""
+"""The worker side of an operator campaign: runs one test in the harness and checks it with the oracles.
+
+campaign.py sends each `Task` to a copy of `Tester` in a worker process, and gets back an `Outcome`. While the test runs, a
+monitor evaluates the plan's invariants after each write, and tells the harness as soon as a step has reached its expected
+state, so that it need not wait for a timeout. The bulky record of a passed test is dropped here, and is never sent to the
+parent.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +51,7 @@ class Task(NamedTuple):
 
 
 class Comparison(NamedTuple):
-    """How a test has gone on the reference: whether it has the same verdict, and what differs."""
+    """The result of the same test on the reference implementation: whether its verdict agrees, and what differs."""
 
     agrees: bool
     differences: Sequence[str]
@@ -85,18 +91,18 @@ class Tester:
         self._prepared = preparation.prepare(self.operator)
 
     def __getstate__(self) -> dict[str, object]:
-        """Another machine makes a private key of its own."""
+        """Omit the prepared setup when pickling, so that another machine generates its own private key."""
         return vars(self) | {"_prepared": None}
 
     def __call__(self, task: Task) -> Outcome:
         harness = self._get_harness()
-        judge = _Judge(self, task, harness.objects)
-        record = harness.run(task.test, judge)
-        judge.check_states(record)
-        outcome = Outcome(record, judge.broken, followers=self._find_followers(record))
+        monitor = _Judge(self, task, harness.objects)
+        record = harness.run(task.test, monitor)
+        monitor.check_states(record)
+        outcome = Outcome(record, monitor.broken, followers=self._find_followers(record))
         if not happened(record) or record.ending.reason != "completed":
             return outcome
-        findings, notes = judge.oracles.check(record, judge.broken, judge.normalised(record))
+        findings, notes = monitor.oracles.check(record, monitor.broken, monitor.normalised(record))
         if findings:
             return outcome
         return outcome._replace(
@@ -110,15 +116,16 @@ class Tester:
             _become_worker()
             # A task's temporary folder may be evidence that is sent to the user, and then deleted. The harness's files are
             # private, and must outlast the task.
-            of_task = tempfile.tempdir
+            task_folder = tempfile.tempdir
             tempfile.tempdir = None
             try:
                 self._harness = Harness(self.operator, self._prepared)
             finally:
-                tempfile.tempdir = of_task
+                tempfile.tempdir = task_folder
         return self._harness
 
     def _find_followers(self, record: Record) -> list[tuple[int, Fault]]:
+        """Return the faults that could follow this test's, each with its distance in writes of the operator."""
         from kubeproof.conformance.operators.harness.faults import second_faults
 
         is_single = len(record.test.faults) == len(happened(record)) == 1
@@ -143,23 +150,25 @@ class InvariantJudge:
 
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
         """Note the invariants that do not hold after a write. None of them ends the test."""
-        for each in self._invariants:
-            is_affected = self._is_first or write.key.resource in map(_resource, each.kinds)
-            if not each.is_eventual and is_affected and not each.holds(partial(_of_kind, objects)):
-                self.broken.setdefault(each.name, write.step)
+        for candidate in self._invariants:
+            is_affected = self._is_first or write.key.resource in map(_resource, candidate.kinds)
+            if not candidate.is_eventual and is_affected and not candidate.holds(partial(_of_kind, objects)):
+                self.broken.setdefault(candidate.name, write.step)
         self._is_first = False
         return ()
 
     def unmet(self, step: int, state: State) -> list[str]:
-        """The invariants that must hold once a step has converged, and do not."""
-        eventual = [each for each in self._invariants if each.is_eventual and step]
+        """Return the invariants that must hold once a step has converged, and do not."""
+        eventual = [candidate for candidate in self._invariants if candidate.is_eventual and step]
         objects = {key: value for key, value in {**self._setup, **state}.items() if value} if eventual else {}
-        return [each.name for each in eventual if not each.holds(partial(_of_kind, objects))]
+        return [candidate.name for candidate in eventual if not candidate.holds(partial(_of_kind, objects))]
 
     def check_states(self, record: Record) -> None:
         """Note the invariants that the converged states of a test do not meet."""
         for step, state in enumerate(record.states):
-            for name in self.unmet(step, state) if state is not None else ():
+            if state is None:
+                continue
+            for name in self.unmet(step, state):
                 self.broken.setdefault(name, step)
 
 
@@ -185,7 +194,8 @@ class _Judge(InvariantJudge):
             return False
         if not task.reference.expected:
             return None
-        self._judged[step] = state, (normalised := self._observer.state(state))
+        normalised = self._observer.state(state)
+        self._judged[step] = state, normalised
         is_joined = any(fault.step < step < fault.step + fault.span for fault in task.test.faults)
         previous = self._judged[step - 1][1] if step - 1 in self._judged and not is_joined else None
         wrong, _ = self.oracles.of_state(task.test.faults, step, normalised, previous, self._observer.authored)
@@ -196,11 +206,11 @@ class _Judge(InvariantJudge):
         return None if step in task.waits else True
 
     def normalised(self, record: Record) -> dict[int, states.State]:
-        """The states of the test that were judged, by their steps."""
+        """Return the states of the record that were already normalised during the test, by step."""
         return {step: found for step, (state, found) in self._judged.items() if record.states[step : step + 1] == (state,)}
 
     def _ends_test(self, name: str) -> bool:
-        """The runs from which the reference is learnt must be complete."""
+        """Whether violating this invariant ends the test. The runs from which the baseline is learnt must always complete."""
         return bool(self._task.reference.expected) and invariant(name, 0).id not in self._tester.accepted
 
 

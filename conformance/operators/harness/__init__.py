@@ -1,1 +1,12 @@
-"""Runs one test: an operator's process in lock step with the cluster of `serve`. `Harness` in runner.py is the entry point."""
+"""Runs one test: an operator's real process against the reference cluster, with a fault at an exact point.
+
+The two run in *lock step*. The harness holds back all requests and watch events, and releases them only when the process is
+idle. That makes a run nearly repeatable, and lets a fault hit one particular write. A *replica* is one start of the operator; a
+crash or a failover brings the next one.
+
+- runner.py has the entry point, `Harness`. inputs.py defines what it takes, and record.py what it returns.
+- lock_step.py, idleness.py and endpoint.py control the timing. cluster.py is the cluster.
+- faults.py and races.py list the applicable faults.
+- deployment.py and process.py manage the replicas. in_process.py runs the reference's components in their place.
+- pod.py, namespaces.py, network.py and stubs.py give the process the files and the network of a pod.
+"""

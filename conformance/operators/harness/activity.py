@@ -1,4 +1,10 @@
-"""Tells whether processes are idle. A thread that waits for a processor is not, so the answer does not depend on the load."""
+"""Detects whether a set of OS processes is idle, that is, whether all their threads are asleep.
+
+The harness must know when an unmodified operator has finished reacting to an event (idleness.py). A fixed delay would be slow,
+and wrong on a busy machine. On Linux, `ThreadProbe` reads each thread's scheduler state from /proc. A thread that waits for a
+processor counts as active, so the result does not depend on the load. Elsewhere, `SamplingProbe` checks that the processor time
+has stopped growing.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +22,8 @@ import psutil
 SAMPLE_S = 0.02
 OPEN_MAX = 200
 """The status files of threads that stay open. A process may usually have 1,024 open files."""
-STATE, THREAD_COUNT = 0, 17
+STATE = 0
+THREAD_COUNT = 17
 """Fields of a thread's status file, counted from the first one after the program's name."""
 
 
@@ -24,13 +31,13 @@ class Probe(Protocol):
     """Processes were idle at one moment if `are_asleep` holds between two equal results of `progress`, `interval_s` apart."""
 
     def progress(self, pids: Collection[int]) -> Hashable:
-        """A value that changes whenever one of their threads has run."""
+        """Return a value that changes whenever one of their threads has run."""
 
     def are_asleep(self, pids: Collection[int]) -> bool:
         """Whether none of their threads runs, or waits for a processor or a disk."""
 
     def interval_s(self) -> float:
-        """How long to wait between both looks."""
+        """Return how long to wait between the two readings."""
 
 
 class ThreadProbe:
@@ -40,17 +47,17 @@ class ThreadProbe:
         self._processes: dict[int, _Threads] = {}
 
     def progress(self, pids: Collection[int]) -> Hashable:
-        """The processor time of each process in nanoseconds."""
+        """Return the processor time of each process in nanoseconds."""
         return tuple(map(_processor_ns, pids))
 
     def are_asleep(self, pids: Collection[int]) -> bool:
-        """Stops at the first thread that is awake."""
+        """Whether all threads are asleep."""
         if self._processes.keys() != {*pids}:
             self._processes = {pid: _Threads(pid, OPEN_MAX // len(pids)) for pid in pids}
-        return all(each.are_asleep() for each in self._processes.values())
+        return all(threads.are_asleep() for threads in self._processes.values())
 
     def interval_s(self) -> float:
-        """The states are exact, so there is no need to wait."""
+        """Return 0: the states are exact, so there is no need to wait."""
         return 0
 
 
@@ -63,11 +70,11 @@ class _Threads:
         self._readers: list[Callable[[], bytes]] = []
 
     def are_asleep(self) -> bool:
-        """The threads are listed again only if one has ended or their number has changed."""
+        """Whether all threads sleep. They are listed again only if one has exited or their number has changed."""
         is_asleep, are_current = self._look()
         if is_asleep and not are_current:
-            paths = [f"{each}/stat" for each in _threads(self._pid)]
-            self._readers = [_reader(each) if n < self._open_max else partial(_read, each) for n, each in enumerate(paths)]
+            paths = [f"{folder}/stat" for folder in _threads(self._pid)]
+            self._readers = [_reader(path) if n < self._open_max else partial(_read, path) for n, path in enumerate(paths)]
             is_asleep, _ = self._look()
         return is_asleep
 
@@ -88,7 +95,7 @@ class SamplingProbe:
     """Where the states of threads are hidden, as on macOS, a process is idle if it has not run for a while."""
 
     def progress(self, pids: Collection[int]) -> Hashable:
-        """The processor time and the context switches of each process."""
+        """Return the processor time and the context switches of each process."""
         found = []
         for pid in pids:
             with suppress(psutil.Error):
@@ -97,23 +104,23 @@ class SamplingProbe:
         return tuple(found)
 
     def are_asleep(self, pids: Collection[int]) -> bool:  # noqa: ARG002
-        """macOS reports every live process as running."""
+        """Return True, since the state is of no use: macOS reports every live process as running."""
         return True
 
     def interval_s(self) -> float:
-        """Several time slices, and more when threads queue for the processors."""
+        """Return several time slices, and more when threads queue for the processors."""
         return SAMPLE_S * max(1.0, psutil.getloadavg()[0] / (psutil.cpu_count() or 1))
 
 
 @cache
 def probe() -> Probe:
-    """The best probe for this system."""
+    """Return the best probe for this system."""
     is_linux = sys.platform == "linux" and _processor_ns(os.getppid()) is not None and _threads(os.getpid())
     return ThreadProbe() if is_linux else SamplingProbe()
 
 
 def newest_pid() -> int:
-    """The id of the process or thread that was created last; 0 where the system does not tell."""
+    """Return the id of the process or thread that was created last, or 0 if the system does not expose it."""
     return int(_last_pid()() or 0) if isinstance(probe(), ThreadProbe) else 0
 
 
@@ -123,7 +130,7 @@ def _last_pid() -> Callable[[], bytes]:
 
 
 def processes_among(pids: Iterable[int]) -> set[int]:
-    """The ids that belong to a process, not to a thread or to nothing. Only for systems that have a `newest_pid`."""
+    """Return the ids that belong to a process, and not to a thread or to nothing. This needs a system with a `newest_pid`."""
     return {pid for pid in pids if _processor_ns(pid) is not None}
 
 
@@ -142,7 +149,7 @@ def _threads(pid: int) -> list[str]:
 
 
 def _reader(path: str) -> Callable[[], bytes]:
-    """A function that does what `_read` does, on a file that stays open for as long as the function exists."""
+    """Return a function that reads a file like `_read`, but keeps it open for as long as the function exists."""
     try:
         descriptor = os.open(path, os.O_RDONLY)
     except OSError:
@@ -159,7 +166,7 @@ def _reader(path: str) -> Callable[[], bytes]:
 
 
 def _read(path: str) -> bytes:
-    """The content of a small file; nothing if its thread has ended."""
+    """Return the content of a small file in /proc, or b"" if its thread has exited."""
     try:
         descriptor = os.open(path, os.O_RDONLY)
         try:

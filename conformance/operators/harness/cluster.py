@@ -1,4 +1,12 @@
-"""The cluster of `serve` for one test: it starts from a snapshot, records each write, and its components' clock jumps."""
+"""The reference cluster of one operator test: API server, built-in controllers, scheduler and kubelets.
+
+These are the components of `kubeproof serve`, with three changes for testing:
+
+- The cluster starts from a snapshot of the store, so the plan's setup is applied only once for all tests.
+- Every write is recorded with its author, and checked against the rules of Kubernetes (rules.py).
+- The built-in components run on a virtual clock that jumps to their next timer, so a grace period costs no real time. The API
+  server's timestamps follow real time, because the operator compares them with its own clock.
+"""
 
 from __future__ import annotations
 
@@ -67,9 +75,9 @@ PERIODIC = frozenset(
 )
 """The controllers whose timers never end. The clock does not jump for their sake."""
 HORIZON_S = 360
-"""Timers up to so long after the start of a step fire within it: grace periods, probes and the default tolerations."""
+"""Timers up to this long after the start of a step fire within it: grace periods, probes and the default tolerations."""
 FOLLOW_UP_S = 15
-"""And those up to so long after the last write from outside. It covers the scheduler's longest backoff of 10 s."""
+"""So do timers up to this long after the last external write. That covers the scheduler's longest backoff of 10 s."""
 
 REVISIONS_SKIPPED_MAX = 31
 """The seed shifts all resourceVersions, so that copies of them differ between tests without faults, too."""
@@ -132,7 +140,10 @@ class Cluster:
         """The revision of the store after each write."""
         is_setup = snapshot.content is None
         self.replacement = Replacement(operator._replace(replaces=()) if is_setup else operator)
-        self.now = self.wall.read() - SETUP_AGE_S if is_setup and operator.replaces else max(self.wall.read(), snapshot.now)
+        if is_setup and operator.replaces:
+            self.now = self.wall.read() - SETUP_AGE_S
+        else:
+            self.now = max(self.wall.read(), snapshot.now)
         self._horizon = self._awake_until = self._follow_up = self.now
         self._rollout_at = 0.0
         self._store = store.Server.alone(backend=Backend(committed=snapshot.content))
@@ -142,7 +153,7 @@ class Cluster:
         self._base = dict(self.objects)
         self.machines = machines(operator.nodes)
         if self.replacement.names:
-            self.machines = [_PunctualMachine(each.name, each.number) for each in self.machines]
+            self.machines = [_PunctualMachine(plain.name, plain.number) for plain in self.machines]
         for machine in self.machines:
             machine.may_end_containers = False  # No step does that, and each poll would be a jump of the clock.
         cloud = cloud_of(self.machines)
@@ -165,19 +176,19 @@ class Cluster:
             is_reversed=is_reversed,
             cloud=cloud,
         )
-        self.components = Components([partial(self._started, each) for each in starts], self.handler, self._read_clock)
+        self.components = Components([partial(self._started, starter) for starter in starts], self.handler, self._read_clock)
 
     @property
     def revision(self) -> int:
-        """The newest resourceVersion."""
+        """The latest resourceVersion."""
         return self._store.store.revision
 
     def read(self, request: Request) -> Response:
-        """The response to a request of the administrator, without webhooks."""
+        """Send a request as the administrator, without webhooks, and return the response."""
         return self.handler.handle(request)[1]
 
     def begin(self, request: Request, origin: Origin) -> tuple[int, Response | asyncio.Task[Response]]:
-        """Begin with a request from outside. If it waits for a webhook, a task has the response."""
+        """Start to handle an external request. If it waits for a webhook, the response is a task."""
         token = ORIGIN.set(origin)
         try:
             return self.handler.begin(request)
@@ -195,12 +206,12 @@ class Cluster:
         self.begin_step(0)
 
     def snapshot(self) -> Snapshot:
-        """What another cluster can start from."""
+        """Return a snapshot from which other clusters can start."""
         return Snapshot(self._store.backend.written(), dict(self.objects), self.now, self.rules.list_creations())
 
     def state(self) -> State:
-        """The objects that differ from those at the beginning."""
-        pairs = ((key, self._base.get(key), self.objects.get(key)) for key in sorted({each.key for each in self.writes}))
+        """Return the objects that differ from those at the start, with None for deleted ones."""
+        pairs = ((key, self._base.get(key), self.objects.get(key)) for key in sorted({write.key for write in self.writes}))
         return {key: new for key, old, new in pairs if (old and content(old)) != (new and content(new))}
 
     def release_locks(self, keys: set[Key]) -> None:
@@ -220,25 +231,28 @@ class Cluster:
     # ---- time
 
     def begin_step(self, number: int) -> None:
-        """Count the following writes to a step."""
-        self.step, self._horizon, self._follow_up = number, self.now + HORIZON_S, self.now + FOLLOW_UP_S
+        """Attribute the following writes to this step."""
+        self.step = number
+        self._horizon = self.now + HORIZON_S
+        self._follow_up = self.now + FOLLOW_UP_S
         self.rules.step = number
 
     def stay_awake(self, seconds: float) -> None:
-        """Let so much time pass although only periodic controllers have timers."""
+        """Keep the clock jumping for this long, even if only periodic controllers have timers."""
         self._awake_until = max(self._awake_until, self.now + seconds)
 
     def rest_of_rollout_second(self) -> float:
-        """What remains of the second in which the operator has changed a pod template.
+        """Return what remains of the second in which the operator has last changed a pod template.
 
-        A timestamp in it may have whole seconds. A step that followed at once could not restart the pods with another one.
+        A template may have a timestamp in whole seconds. A step within the same second could not restart the pods by changing
+        it.
         """
         return int(self._rollout_at) + 1 - self.wall.read()
 
     def jump(self) -> bool:
         """Set the components' clock to their next timer, if they still have something to do. Returns whether they have."""
         limit = max(self._horizon, self._follow_up)
-        timers = (time for each in self._timers for name, time in each() if name not in PERIODIC)
+        timers = (time for list_timers in self._timers for name, time in list_timers() if name not in PERIODIC)
         is_scheduling = self.now < self._follow_up and any(map(_is_unscheduled, self.objects.values()))
         if not (is_scheduling or self.now < self._awake_until or any(time <= limit for time in timers)):
             return False
@@ -285,6 +299,7 @@ class Cluster:
             self.rules.note_settled(is_any_cache_stale=is_any_cache_stale)
 
     def _observe(self, change: Write) -> None:
+        """Check a write to the store, and record it unless it only concerns a leader lock or a heartbeat."""
         origin = ORIGIN.get() or Origin(USER, "apply")
         key = key_of(change)
         if key.resource in UNRECORDED:
@@ -292,15 +307,16 @@ class Cluster:
         # An operator is an actor of its own, whichever user agent it sends.
         actor = origin.controller or actor_of(origin.actor)
         self.rules.check_write(change._replace(actor=actor, request=origin.request), self.now)
-        found = self.locks if is_lock(change) else self.objects
-        old = found.pop(key, None)
+        table = self.locks if is_lock(change) else self.objects
+        old = table.pop(key, None)
         if change.new:
-            found[key] = change.new
-        is_of_node = origin.actor.startswith("kubelet/") and change.kind == "nodes"
-        if is_lock(change) or (is_of_node and only_updates_times(change.old, change.new)):
+            table[key] = change.new
+        is_node_update = origin.actor.startswith("kubelet/") and change.kind == "nodes"
+        if is_lock(change) or (is_node_update and only_updates_times(change.old, change.new)):
             return
         write = RecordedWrite(self.step, origin.actor, origin.verb, key, old, change.new)
-        write = origin.completes(write) if origin.completes else write
+        if origin.completes:
+            write = origin.completes(write)
         if origin.completes or origin.actor == USER:
             self._follow_up = self.now + FOLLOW_UP_S
         if origin.completes and write.starts_rollout:
@@ -315,7 +331,7 @@ def _is_unscheduled(value: Object) -> bool:
 
 
 def _record(text: str) -> Object:
-    """The LeaderElectionRecord in an annotation."""
+    """Parse the LeaderElectionRecord in an annotation. A malformed one counts as empty."""
     try:
         record = json.loads(text)
     except ValueError:

@@ -1,4 +1,9 @@
-"""Starts the replicas of a test, watches over their start, and ends them."""
+"""Starts, supervises and kills the operator's processes in one test, as its Deployment would in a real cluster.
+
+Each start is a new replica, with its own API endpoint, token and home folder. Leader locks are expired beforehand, so that it
+takes over without waiting. A replica counts as started when it has reached the same milestones as earlier ones, such as its
+first read and winning the election. If it exits or never connects, the test ends with that reason.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +40,7 @@ ELECTION_S = 45
 
 
 class Site(NamedTuple):
-    """What the replicas of a test are started with. `folder` is the test's own. Without a `runtime` they get no pods."""
+    """What the replicas of a test are started with. `folder` belongs to this test. Without a `runtime` they get no pods."""
 
     operator: Operator
     guard: Guard
@@ -60,12 +65,12 @@ class Deployment:
         self.startup = set(test.startup)
         """The milestones after which a replica has started."""
         self.processor_s = 0.0
-        """That of the replicas that have ended."""
+        """The processor time of the replicas that have exited."""
         self._is_starting = False
         self._network = self._make_network()
 
     async def start(self) -> Replica:
-        """Start a replica that takes over at once. Raises InvalidInput if the command cannot run."""
+        """Start a replica that takes over immediately. Raises InvalidInput if the command cannot run."""
         site = self._site
         number = len(self._replicas) + 1
         token = token_urlsafe(32)
@@ -153,7 +158,13 @@ class Deployment:
         if CONNECTED in leader.milestones:
             self.webhooks.look()
         missing = (self.startup | {CONNECTED}) - leader.milestones
-        limit_s = max(self._test.patience_s, ELECTION_S if LEADS in missing else CONNECT_S if CONNECTED in missing else 0)
+        if LEADS in missing:
+            allowed_s = ELECTION_S
+        elif CONNECTED in missing:
+            allowed_s = CONNECT_S
+        else:
+            allowed_s = 0
+        limit_s = max(self._test.patience_s, allowed_s)
         if self._lock_step.silence.unchanged_s < limit_s:
             return bool(missing)
         if CONNECTED in missing:
@@ -162,7 +173,8 @@ class Deployment:
         return False
 
     async def _after_exit(self, leader: Replica, code: int) -> None:
-        paused = [each for each in self._replicas if each.is_paused and not each.is_killed]
+        """End the test because the leader has exited, unless it has only failed to start next to a paused replica."""
+        paused = [replica for replica in self._replicas if replica.is_paused and not replica.is_killed]
         if not (paused and self._is_starting):
             how = f"exited with code {code}" if code >= 0 else f"was killed by {_signal_name(-code)}"
             self._log.note("process", f"{self._test.actor(leader.number, self._log.title)} {how}", leader)
@@ -170,8 +182,8 @@ class Deployment:
                 raise self._log.ended("no-start", f"{self._log.title} {how} while it started", leader)
             raise self._log.ended("exit", f"{self._log.title} {how}", leader)
         # Both want the same port or file, which two pods would not share.
-        for each in (*paused, leader):
-            self.kill(each)
+        for replica in (*paused, leader):
+            self.kill(replica)
         self._log.note("process", "two replicas cannot run on one machine: only the write of the paused one remains", leader)
         await self.start()
 
@@ -180,4 +192,4 @@ class Deployment:
 
 
 def _signal_name(number: int) -> str:
-    return next((each.name for each in signal.Signals if each == number), f"signal {number}")
+    return next((known.name for known in signal.Signals if known == number), f"signal {number}")

@@ -1,4 +1,9 @@
-"""The API server as one replica sees it. Requests wait until the harness serves them, and events until it delivers them."""
+"""The HTTPS endpoint that one replica of the operator takes for its API server.
+
+It speaks the protocol of `kubeproof serve`, but decides nothing. Each request is parked as a `Call` until the harness serves
+it, and the events of each watch wait in a `Stream` until the harness delivers them (lock_step.py). That gives the harness
+control over their order, and a place to inject errors and lag.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,7 @@ class Call:
         return ".".join(filter(None, (self.attributes.resource, self.attributes.group)))
 
     def respond(self, response: Response) -> None:
-        """Send the response, unless the client is gone."""
+        """Send the response, unless the client has disconnected."""
         if not self.response.done():
             self.response.set_result(response)
 
@@ -67,7 +72,7 @@ class Stream:
         self.notify()
 
     def next_bookmark(self, now: float, end: float) -> None:
-        """Bookmarks come by the clock, which lock step excludes. No client may rely on them."""
+        """Schedule no bookmark: they are driven by the clock, which lock step excludes. No client may rely on them."""
 
     def close(self) -> None:
         """End the watch."""
@@ -91,7 +96,8 @@ class Endpoint:
         self.streams: list[Stream] = []
         self.error: BaseException | None = None
         """What has gone wrong in a request, which uvicorn would only log."""
-        self._on_call, self._application = on_call, Application(self, token, streams, warn)
+        self._on_call = on_call
+        self._application = Application(self, token, streams, warn)
         self._listener = listener
         self._state = ServerState()
         self._server: asyncio.Server | None = None
@@ -134,7 +140,7 @@ class Endpoint:
             self._unanswered.discard(call)
 
     def events(self, number: int, watch: Stream, *, with_bookmark: bool = False) -> list[Event]:  # noqa: ARG002
-        """The events that were sent since the last call."""
+        """Return the events that were sent since the last call."""
         events = watch.sent
         watch.sent = []
         return events

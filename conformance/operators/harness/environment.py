@@ -1,4 +1,9 @@
-"""What a replica is started with: access to the test's cluster and to no other, a home of its own, free ports."""
+"""Prepares the command line, environment variables and home folder with which a replica of the operator starts.
+
+Many tests run in parallel on a developer's machine, and none may reach a real cluster. So each replica gets a private home with
+its own kubeconfig and webhook certificates, and variables that could point to another cluster are removed. Placeholders in the
+user's command, such as `{kubeconfig}` and `{port}`, are replaced by those paths and by free ports.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +47,7 @@ class Launch(NamedTuple):
 
 
 def launch(operator: Operator, replica: int, folder: Path, host: Host, url: str, identity: Certificate, token: str) -> Launch:
-    """Write the files of a replica into a new folder, which is its home."""
+    """Write a replica's files into a new folder, which is its home, and return how to start it."""
     kubeconfig = folder / ".kube" / "config"
     certificates = folder / CERTIFICATES
     kubeconfig.parent.mkdir(parents=True)
@@ -57,12 +62,13 @@ def launch(operator: Operator, replica: int, folder: Path, host: Host, url: str,
     with ExitStack() as reserved:  # all stay bound until the last is chosen, so they differ
 
         def value(found: re.Match[str]) -> str:
+            # Each `{port}` gets a new port, and `{webhook_port}` gets one at its first use.
             if found[1] not in values or found[1] == "port":
                 ports.append(reserved.enter_context(host.listen(LOOPBACK, 0)).getsockname()[1])
                 values[found[1]] = str(ports[-1])
             return values[found[1]]
 
-        command = [PLACEHOLDER.sub(value, each) for each in operator.command]
+        command = [PLACEHOLDER.sub(value, word) for word in operator.command]
         planned = {name: PLACEHOLDER.sub(value, text) for name, text in operator.environment.items()}
     own = {"KUBECONFIG": str(kubeconfig), **_make_home(folder)}
     if isinstance(host, Pod):
@@ -76,9 +82,9 @@ def launch(operator: Operator, replica: int, folder: Path, host: Host, url: str,
 
 
 def launch_stub(stub: Stub, folder: Path, variables: Mapping[str, str]) -> Launch:
-    """Make a new folder, which is the home of a stub."""
+    """Create the home folder of a stub, and return how to start it."""
     folder.mkdir()
-    command = [each.replace("{port}", str(stub.port)) for each in stub.command]
+    command = [word.replace("{port}", str(stub.port)) for word in stub.command]
     return Launch(_find_program(command), {**inherit(has_own_network=True), **variables, **_make_home(folder)})
 
 
@@ -105,7 +111,7 @@ def _write_service_account(folder: Path, namespace: str, identity: Certificate, 
 
 
 def inherit(*, has_own_network: bool) -> dict[str, str]:
-    """Return the caller's variables. Toolchains keep their caches, although the home is another."""
+    """Return the caller's variables that are safe to pass on. Toolchains keep their caches despite the new home."""
     caller = dict(os.environ)
     if has_own_network:  # No proxy can be reached from there, and none knows the stubs.
         caller = {name: text for name, text in caller.items() if not PROXY.fullmatch(name)}

@@ -1,4 +1,9 @@
-"""An event loop that tells when it has nothing left to do."""
+"""An asyncio event loop that can report when it is idle, and can skip time.
+
+Before the harness declares an operator idle (idleness.py), it must know that none of its own I/O is in flight. asyncio has no
+hook for that, so a custom selector notices when the loop is about to block. When no real process takes part, the selector can
+also advance a virtual clock to the next timer instead of sleeping.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +16,7 @@ from typing import Any
 from kubeproof.conformance.operators.harness.wall_clock import WallClock
 
 WAIT_MAX_S = 0.1
-"""A process may write to its output faster than it is read."""
+"""The longest wait for idleness, since a process may write output faster than it is read."""
 
 
 class _Selector(selectors.DefaultSelector):
@@ -23,7 +28,7 @@ class _Selector(selectors.DefaultSelector):
         self.events = 0
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
-        """asyncio passes a timeout other than 0 only when no callback is ready."""
+        """Poll the files, and wake the waiter if the loop is idle. The timeout is 0 whenever a callback is ready."""
         waiter = self.waiter if timeout != 0 else None
         if self.skipping and timeout and not waiter:
             self.skipping.skipped_s += timeout
@@ -38,9 +43,9 @@ class _Selector(selectors.DefaultSelector):
 
 
 class EventLoop(asyncio.SelectorEventLoop):
-    """It uses no threads, so all that is under way is a callback or waits in a socket.
+    """An event loop without threads, so that all work in flight is either a ready callback or data in a socket.
 
-    With a clock for `skipping`, it advances that to its next timer instead of waiting for it.
+    Given a clock as `skipping`, it advances that clock to its next timer instead of waiting.
     """
 
     def __init__(self, skipping: WallClock | None = None) -> None:
@@ -57,12 +62,13 @@ class EventLoop(asyncio.SelectorEventLoop):
 
         Returns how often a file was ready so far. Two equal results mean that nothing has arrived in between, nor is waiting.
         """
-        self._counting.waiter, self._counting.deadline = self.create_future(), time.monotonic() + WAIT_MAX_S
+        self._counting.waiter = self.create_future()
+        self._counting.deadline = time.monotonic() + WAIT_MAX_S
         await self._counting.waiter
         return self._counting.events
 
     def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:  # type: ignore[override]  # noqa: ARG002
-        """Run the function at once."""
+        """Run the function immediately, in this thread."""
         future = self.create_future()
         try:
             future.set_result(func(*args))

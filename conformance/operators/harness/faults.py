@@ -1,4 +1,12 @@
-"""Which faults apply to an operator, judging by the records of its tests, and what each means."""
+"""Enumerates the faults worth injecting into an operator, from the records of its earlier runs.
+
+Some faults apply at each write of the operator (a *point*): it is killed before or after the write, or the write is rejected.
+Others apply to a step of the plan: a watch stalls, or the operator restarts on a stale API server. Only faults that fit all
+fault-free runs are listed, and those that cannot lead to anything new are omitted. campaign.py runs a test for each.
+
+`SENTENCES` says what each kind of fault means, and `describe` words a fault for reports. A *rest* is a moment within a step at
+which the cluster is idle until its next timer.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +52,7 @@ SENTENCES: dict[FaultKind, str] = {
 
 
 def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) -> str:
-    """A fault as a sentence, without its capital and its full stop. `kinds` has the kinds of resources."""
+    """Describe a fault in a sentence, without capital and full stop. `kinds` maps resources to their kinds."""
     write = writes = ""
     if point := fault.point:
         verb = point.verb.removesuffix("collection")
@@ -68,24 +76,27 @@ def describe(fault: Fault, kinds: Mapping[str, str], title: str = THE_OPERATOR) 
     )
     if fault.is_batch:
         sentence += ", and the events then arrive in one batch"
-    return sentence + ", with the status that followed" * fault.with_status
+    if fault.with_status:
+        sentence += ", with the status that followed"
+    return sentence
 
 
 def _target(point: Point, kinds: Mapping[str, str], noun: str) -> str:
     resource, _, subresource = point.resource.partition("/")
     kind = kinds.get(resource, resource)
-    part = f"the {subresource} of " * bool(subresource)
+    part = f"the {subresource} of " if subresource else ""
     if point.name == ANY_NAME:
         return f"{part}any {kind} ({noun} {point.number})"
     namespace, _, name = point.name.rpartition("/")
-    return f"{part}{named(kind, name, namespace)}" + f" ({noun} {point.number})" * (point.number > 1)
+    ordinal = f" ({noun} {point.number})" if point.number > 1 else ""
+    return f"{part}{named(kind, name, namespace)}{ordinal}"
 
 
 def single_faults(operator: Operator, records: Sequence[Record]) -> list[Fault]:
-    """The faults that apply to all of these tests without faults, the simplest kinds first."""
+    """Return the faults that apply to all of these fault-free runs, the simplest kinds first."""
     points = [*filter(None, find_common([_list_points(record) for record in records]))]
-    at_steps = [[*_at_steps(operator, each)] for each in records]
-    common = [each for each in at_steps[0] if all(each in other for other in at_steps[1:])]
+    at_steps = [[*_at_steps(operator, record)] for record in records]
+    common = [fault for fault in at_steps[0] if all(fault in other for other in at_steps[1:])]
     return [*_at_writes(operator, points, records[0]), *common]
 
 
@@ -97,18 +108,19 @@ def find_common(runs: Sequence[Sequence[Point]]) -> Iterator[Point | None]:
 
 
 def second_faults(operator: Operator, record: Record) -> list[Fault]:
-    """The faults that can follow the one of a test, also at the writes with which the operator has recovered."""
+    """Return the faults that can follow the one of a test, including those at the writes of the operator's recovery."""
     (first,) = record.test.faults
     (position,) = record.reached
     if position is None:
         return []
-    points = [each.point for each in record.writes[position:] if each.point]
+    points = [write.point for write in record.writes[position:] if write.point]
     last = first.step + first.span - 1
-    later = [
-        each
-        for each in _at_steps(operator, record)
-        if each.step > last or (each.step == last and each.kind == "stale-restart" != first.kind)
-    ]
+    later = []
+    for fault in _at_steps(operator, record):
+        # A stale restart happens after its step, so it can follow another kind of fault in the same step.
+        is_at_end = fault.kind == "stale-restart" and first.kind != "stale-restart"
+        if fault.step > last or (fault.step == last and is_at_end):
+            later.append(fault)
     return [*_at_writes(operator, points, record), *later]
 
 
@@ -118,8 +130,8 @@ def is_scheduled(point: Point) -> bool:
 
 
 def stale_position(writes: Sequence[RecordedWrite], fault: Fault) -> int | None:
-    """The index of the first write that the API server of a stale restart has not seen; None if there are too few."""
-    own = [index for index, each in enumerate(writes) if each.key.resource == fault.resource]
+    """Return the index of the first write that the API server of a stale restart lacks, or None if there are too few."""
+    own = [index for index, write in enumerate(writes) if write.key.resource == fault.resource]
     essential = [index for index in own if _is_essential(writes[index])]
     if fault.changes >= len(essential):
         return None
@@ -133,7 +145,7 @@ def _list_points(record: Record) -> list[Point]:
 
 
 def _name_points(points: Iterable[Point]) -> Iterator[tuple[Point, Point]]:
-    """Each point with and without the name of its object. An operator may invent another name in each run."""
+    """Yield each point with and without its object's name, since an operator may invent another name in each run."""
     counts = Counter[Point]()
     for point in points:
         unnamed = point._replace(name=ANY_NAME, number=0)
@@ -166,12 +178,12 @@ def _can_differ(kind: FaultKind, position: int, operator: Operator, record: Reco
         # It leaves the same objects as `kill-after` at the previous write, unless a step or a timer came between them. An
         # operator may also have changed something outside of the cluster meanwhile.
         since = max((count for _, count in record.rests if count <= position), default=0)
-        return not any(each.point for each in record.writes[since:position])
+        return not any(earlier.point for earlier in record.writes[since:position])
     return True
 
 
 def _freezes(operator: Operator, record: Record) -> Iterator[Fault]:
-    """For each step, with each watch that has events in it as the one that lags."""
+    """Yield the freezes of the leader for each step: without lag, and with lag on each watch that has events in it."""
     if not record.elects_leader or record.fixed_ports:
         return
     for step in range(1, len(operator.steps) + 1):
@@ -181,7 +193,7 @@ def _freezes(operator: Operator, record: Record) -> Iterator[Fault]:
             continue  # The former leader would learn nothing, and stay idle.
         # A single watch cannot be behind others.
         lagging = resources if len(resources) > 1 else []
-        rests = sum(each == step for each, _ in record.rests)
+        rests = sum(rest_step == step for rest_step, _ in record.rests)
         within = range(1, min(rests, RESTS_MAX + 1)) if operator.replaces else ()
         yield Fault("freeze", step)
         for rest in (*within, 0):
@@ -190,25 +202,35 @@ def _freezes(operator: Operator, record: Record) -> Iterator[Fault]:
 
 def _at_steps(operator: Operator, record: Record) -> Iterator[Fault]:
     steps = len(operator.steps)
-    watched = sorted(each for each in record.observed if each[0] > 0)
+    watched = sorted((step, resource) for step, resource in record.observed if step > 0)
     for kind in AT_STEPS:
-        # An operator that only polls has no watches to expire.
-        starts = range(1, steps + 1) if kind == "down" or watched else ()
-        for step, resource in watched if kind == "hold" else [(step, "") for step in starts]:
-            yield from (Fault(kind, step, resource=resource, span=span) for span in (1, 2) if step + span - 1 <= steps)
+        if kind == "hold":
+            targets = watched
+        elif kind == "down" or watched:
+            targets = [(step, "") for step in range(1, steps + 1)]
+        else:
+            continue  # An operator that only polls has no watches to expire.
+        for step, resource in targets:
+            for span in (1, 2):
+                if step + span - 1 <= steps:
+                    yield Fault(kind, step, resource=resource, span=span)
     for resource, since in sorted(record.stale_lists.items()):
-        yield from (each for each in _stale_restarts(steps, record.writes, resource) if each.step >= since)
+        yield from (fault for fault in _stale_restarts(steps, record.writes, resource) if fault.step >= since)
     yield from _freezes(operator, record)
 
 
 def _stale_restarts(steps: int, writes: Sequence[RecordedWrite], resource: str) -> Iterator[Fault]:
-    """Back to the beginning of each step; and for the kinds that the user writes, from the end back to each version."""
-    own = [each for each in writes if each.key.resource == resource]
-    essential = [each for each in own if _is_essential(each)]
+    """Yield the restarts on an API server that is behind in one resource, without duplicates.
+
+    After each step, the server may be back at that step's start. For a resource that the user writes, it may also be at any
+    earlier version after the last step.
+    """
+    own = [write for write in writes if write.key.resource == resource]
+    essential = [write for write in own if _is_essential(write)]
     wanted = [
-        (step, sum(each.step < step for each in essential), True) for step in sorted({each.step for each in essential} - {0})
+        (step, sum(write.step < step for write in essential), True) for step in sorted({write.step for write in essential} - {0})
     ]
-    if any(each.actor == USER for each in own):
+    if any(write.actor == USER for write in own):
         wanted += [(steps, changes, with_status) for changes in range(len(essential)) for with_status in (False, True)]
     found: dict[tuple[int, int | None], Fault] = {}
     for step, changes, with_status in wanted:
@@ -224,7 +246,7 @@ def _is_essential(write: RecordedWrite) -> bool:
     if not (write.old and write.new):
         return True
     old, new = (
-        each | {"status": None, "metadata": each["metadata"] | {"resourceVersion": None, "managedFields": None}}
-        for each in (write.old, write.new)
+        value | {"status": None, "metadata": value["metadata"] | {"resourceVersion": None, "managedFields": None}}
+        for value in (write.old, write.new)
     )
     return old != new

@@ -1,6 +1,8 @@
-"""A program that outlives the harness: when its input ends, it kills the operator's processes and removes the harness's folder.
+"""A watchdog process that cleans up after the harness, even if that dies from `kill -9`.
 
-That covers `kill -9` of the harness, too. Each line of input has a process id: positive to kill it then, negative to forget it.
+process.py starts this script with a pipe as its standard input. When the pipe closes, it kills the operator's remaining
+processes and removes the harness's folder. Each line of input has a process id: a positive one is registered for killing, and a
+negative one is unregistered.
 """
 
 from __future__ import annotations
@@ -19,13 +21,18 @@ def main(folder: str) -> None:
     """Wait for the end of the input, then clean up."""
     pids: set[int] = set()
     for line in sys.stdin:
-        pids = pids | {int(line)} if int(line) > 0 else pids - {-int(line)}
+        pid = int(line)
+        if pid > 0:
+            pids.add(pid)
+        else:
+            pids.discard(-pid)
     if os.path.exists(folder):  # a harness that closes has cleaned up itself
         _kill(pids, folder)
         shutil.rmtree(folder, ignore_errors=True)
 
 
 def _kill(pids: set[int], folder: str) -> None:
+    """Kill these processes, their sessions, and all that carry the marker. Repeat until no new one appears."""
     import psutil
 
     killed: set[int] = set()

@@ -1,4 +1,9 @@
-"""Waits until the replicas have done all that they can do without the harness."""
+"""Waits until the operator's processes are quiescent: they can do nothing more until the harness acts.
+
+The lock-step loop calls this between its actions. The processes are idle if all their threads sleep (activity.py), and neither
+they nor the harness's event loop have made progress during that check. Limits on processor time cover an operator that computes
+in the background, or never stops.
+"""
 
 from __future__ import annotations
 
@@ -26,29 +31,36 @@ class NeverIdle(Exception):
 
 async def until_idle(loop: EventLoop, replicas: Sequence[Replica]) -> None:
     """Return at a moment when all threads of the replicas sleep, and nothing is in transit. Raises NeverIdle."""
-    begun = loop.time()
+    started = loop.time()
     used_at_first = None
     while True:
         events = await loop.blocked()
         progress = _progress(replicas)
-        if probe().are_asleep(_pids(replicas)) and not any([it.find_children() for each in replicas for it in each.processes]):  # noqa: C419
+        if probe().are_asleep(_pids(replicas)) and not _find_new_children(replicas):
             if interval_s := probe().interval_s():
                 await asyncio.sleep(interval_s)
             if _progress(replicas) == progress and await loop.blocked() == events:
                 return
-        waited_s = loop.time() - begun
+        waited_s = loop.time() - started
         if waited_s > CONCURRENT_S:
-            used = time.process_time() + sum(each.process.processor_s() for each in replicas)  # ours grows with its output
-            used_at_first = used if used_at_first is None else used_at_first
-            if used - used_at_first > CONCURRENT_S and any(each.endpoint.calls for each in replicas):
+            used = time.process_time() + sum(replica.process.processor_s() for replica in replicas)  # ours grows with its output
+            if used_at_first is None:
+                used_at_first = used
+            if used - used_at_first > CONCURRENT_S and any(replica.endpoint.calls for replica in replicas):
                 return
             if used - used_at_first > BUSY_S or waited_s > STUCK_S:
                 raise NeverIdle
         await asyncio.sleep(min(PAUSE_MIN_S + waited_s / 3, PAUSE_MAX_S))
 
 
+def _find_new_children(replicas: Sequence[Replica]) -> bool:
+    """Let every process tree look for new children, and return whether any has found one."""
+    found = [process.find_children() for replica in replicas for process in replica.processes]
+    return any(found)
+
+
 def _pids(replicas: Sequence[Replica]) -> list[int]:
-    return [pid for each in replicas for process in each.processes for pid in sorted(process.pids)]
+    return [pid for replica in replicas for process in replica.processes for pid in sorted(process.pids)]
 
 
 def _progress(replicas: Sequence[Replica]) -> Hashable:

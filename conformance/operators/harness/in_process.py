@@ -1,7 +1,8 @@
-"""The reference's controllers or scheduler as a replica, run by the harness's own event loop.
+"""Runs the reference's controllers or scheduler as the component under test, inside the harness's own event loop.
 
-Its requests and events pass the replica's endpoint like those of any process, so every fault applies to it. Only the start of
-Python, TLS and HTTP are saved, which would cost more than all the rest of a test, and the waits for timers.
+`kubeproof conform` uses this to put the reference through the same faults as a real component. Its requests and events pass
+through the replica's endpoint like those of any process, so every fault applies. Running in-process only saves the waits for
+timers, and the start of Python, TLS and HTTP, which would cost more than all the rest of a test.
 """
 
 from __future__ import annotations
