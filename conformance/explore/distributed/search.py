@@ -1,7 +1,9 @@
-"""A breadth-first search by a team of workers.
+"""The coordinator of a breadth-first search whose states are spread over several processes or machines.
 
-Each state belongs to the worker that its fingerprint names. Level by level, all workers expand their states, and send the
-successors in batches to their owners. This process computes the local steps, checks the properties and counts.
+Each state belongs to the worker that its fingerprint (a 64-bit hash) selects. Level by level, all workers expand their states,
+and send the successors in batches to their owners (partition.py). Only this process runs the model's Python code: it computes
+the local steps that workers lack, checks the invariants, and sums up the statistics. No worker has the whole graph, so liveness
+cannot be checked.
 """
 
 from __future__ import annotations
@@ -21,9 +23,9 @@ from kubeproof.conformance.workers.team import Gather, Team
 
 
 class DistributedExploration(Exploration):
-    """An exploration of a model whose states need no numbers. `processes` compute local steps here.
+    """An exploration by `size` workers. `processes` is the number of local processes that compute steps.
 
-    Raises WorkerLost if a worker is lost, whose states nobody else knows.
+    Raises WorkerLost if a worker is lost, since no other one has a copy of its states.
     """
 
     def __init__(
@@ -86,7 +88,7 @@ class DistributedExploration(Exploration):
                 received += team.call(owner, "receive", *[batches[owner] for _, *batches in calls.values()])
             expanded: list[Expanded] = team.fetch([report for report, *_ in calls.values()], self._limits.check)
             is_current = not self._judge(expanded)
-            busy = [member for member, each in zip(busy, expanded, strict=True) if not each.is_done]
+            busy = [member for member, result in zip(busy, expanded, strict=True) if not result.is_done]
         found = sum(team.fetch(received, self._limits.check))
         self._count(team)
         if not found:
@@ -98,13 +100,13 @@ class DistributedExploration(Exploration):
         return True
 
     def _judge(self, expanded: list[Expanded]) -> bool:
-        """Answer all questions, and compute missing steps. Returns whether there were any."""
-        for each in expanded:
-            if each.endless:
-                raise self.steps.endless(each.endless)
-            for question in each.questions:
-                self._properties.note(question)
-        missing = [pair for each in expanded for pair in each.missing]
+        """Check the invariants on what the workers have found, and compute missing steps. Returns whether any was missing."""
+        for report in expanded:
+            if report.endless:
+                raise self.steps.endless(report.endless)
+            for batch in report.questions:
+                self._properties.note(batch)
+        missing = [pair for report in expanded for pair in report.missing]
         self._learner.learn(missing)
         return bool(missing)
 
@@ -112,8 +114,8 @@ class DistributedExploration(Exploration):
         references = [reference for member in range(team.size) for reference in team.call(member, "counts", results=2)]
         counts = team.fetch(references, self._limits.check)
         taken = np.zeros(max(map(len, counts[1::2])), np.int64)
-        for each in counts[1::2]:
-            taken[: len(each)] += each
+        for worker_counts in counts[1::2]:
+            taken[: len(worker_counts)] += worker_counts
         self._counts = np.sum(counts[::2], axis=0), taken
         self._note_totals(self._counts[0])
 

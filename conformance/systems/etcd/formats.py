@@ -1,4 +1,9 @@
-"""What clients recorded of an etcd: Runs, report folders of its robustness tests, and the output of etcdctl."""
+"""The formats of etcd data that `kubeproof check` accepts, each with its recognizer and its checker.
+
+These are Runs of `kubeproof record etcd`, report folders of etcd's robustness tests, and the JSON output of etcdctl. Two near
+misses are recognized only to explain what is needed instead. The checkers are imported on demand, so that recognizing a file
+does not load them all.
+"""
 
 from __future__ import annotations
 
@@ -36,6 +41,7 @@ def _judge_run(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
 
 
 def _is_answer(line: bytes) -> bool:
+    # etcdctl writes "Header" in the responses of watches, and "header" in all others.
     return b'"cluster_id"' in line and b'eader":{' in line.replace(b" ", b"")
 
 
@@ -65,7 +71,7 @@ def _is_operation(line: bytes) -> bool:
 
 
 def _reject_operations(path: str, _blocks: Iterator[bytes], _limits: Limits) -> Judged:
-    """Reject a part of a report: requests of other clients explain the revisions in its answers."""
+    """Reject a single file of a report: the revisions in its responses depend on the requests of the other clients."""
     raise InvalidInput(path, 1, "expected the folder of the report, which has the operations of all clients, got those of one")
 
 

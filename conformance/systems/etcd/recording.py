@@ -1,4 +1,9 @@
-"""Writes what clients send and receive as a Run (docs/recording-etcd.md)."""
+"""Records the requests, responses and watch events of etcd's clients as a Run (docs/recording-etcd.md).
+
+The input is in the types of the reference etcd. The output is a client history, with an `invoke` and a `return` event for each
+request, which `kubeproof check` can check like one of a real cluster (histories/run.py). A request that may or may not have
+been applied, for example after a timeout, returns `unknown`.
+"""
 
 from __future__ import annotations
 
@@ -45,17 +50,17 @@ METHODS: dict[type[Any], str] = {
 }
 """The requests that are written, with their names."""
 UNAVAILABLE = 14
-"""gRPC's code if the connection ends before the answer."""
+"""gRPC's code for a connection that was closed before the response."""
 UNKNOWN_OUTCOMES = frozenset((1, 2, 4, 8, 13, UNAVAILABLE))
 """gRPC's codes after which a request may still be applied: canceled, unknown, deadline exceeded, resource exhausted (the first
 write without space is applied), internal, unavailable."""
 
 
 class Recording:
-    """Without a file nothing is written. Requests that are in flight at the same time come from different clients."""
+    """The writer of one Run; without a file it writes nothing. Concurrent requests are attributed to different clients."""
 
     def __init__(self, file: LineSink | None, source: str, options: dict[str, Any], now_ms: Callable[[], int]) -> None:
-        """`now_ms` is the time since the beginning."""
+        """`now_ms` returns the time since the start of the trace."""
         header = Header(system="etcd", source=source, options=options)
         self._writer = RunWriter(file, header) if file else None
         self._now_ms = now_ms
@@ -75,22 +80,25 @@ class Recording:
             self.write("invoke", client, member=member, op=op, req=as_json(request))
         return client
 
-    def returned(self, request: Request, client: str, answer: Response | StoreError | None) -> None:
-        """Write the answer; None if the client has gone before."""
+    def returned(self, request: Request, client: str, response: Response | StoreError | None) -> None:
+        """Write the response to a request. It is None if the client has disconnected before."""
         heappush(self._free, int(client.removeprefix("client-")))
         if self._writer and type(request) in METHODS:
-            self.write("return", client, **_outcome(answer))
+            self.write("return", client, **_outcome(response))
 
     def stream(self, member: str) -> RecordedStream:
-        """Begin to write the watches of a new stream."""
+        """Start to record the watches of a new stream."""
         return RecordedStream(partial(self.write, member=member), self.write, self._watchers)
 
 
 class RecordedStream:
-    """Each watch of a stream is a watcher of its own. Its request is written when it is created, as it has an id then."""
+    """Records a watch stream, with one watcher for each watch.
 
-    def __init__(self, ask: Callable[..., None], write: Callable[..., None], watchers: Iterator[int]) -> None:
-        self._write_request = ask
+    The request that creates a watch is written when the server confirms it, since the watch has no id before.
+    """
+
+    def __init__(self, write_request: Callable[..., None], write: Callable[..., None], watchers: Iterator[int]) -> None:
+        self._write_request = write_request
         self._write = write
         self._numbers = watchers
         self._requested: deque[WatchCreateRequest] = deque()
@@ -107,7 +115,7 @@ class RecordedStream:
                 self._ask(watcher, {"progress_request": {}})
 
     def response(self, response: WatchResponse) -> None:
-        """Write a response. Progress of the whole stream is that of each watcher."""
+        """Write a response. A progress notification for the whole stream is written for each watcher."""
         if response.created:
             watcher = self._watchers[response.watch_id] = f"watcher-{next(self._numbers)}"
             self._ask(watcher, {"create_request": as_json(self._requested.popleft())})
@@ -135,9 +143,9 @@ def outcome(line: dict[str, Any]) -> dict[str, Any]:
     return {"unknown": err["msg"]} if err["code"] in UNKNOWN_OUTCOMES else {"err": err}
 
 
-def _outcome(answer: Response | StoreError | None) -> dict[str, Any]:
-    if answer is None:
+def _outcome(response: Response | StoreError | None) -> dict[str, Any]:
+    if response is None:
         return {"unknown": "the client has gone"}
-    if isinstance(answer, StoreError):
-        return outcome({"err": {"code": answer.code, "msg": answer.text}})
-    return {"resp": as_json(answer)}
+    if isinstance(response, StoreError):
+        return outcome({"err": {"code": response.code, "msg": response.text}})
+    return {"resp": as_json(response)}

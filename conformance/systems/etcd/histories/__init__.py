@@ -1,1 +1,16 @@
-"""Client histories of etcd: operations and watches, judged by its promises."""
+"""Checks a client history of etcd against etcd's guarantees: linearizability, and those of watches, revisions and leases.
+
+A *history* has the requests of all clients with their responses and times, and all that their watches delivered. Responses
+carry the store's revision, so the order of operations need hardly be searched for. The hard part is requests without a
+response, which may or may not have taken effect. `kubeproof check` enters at judge.py:
+
+- Readers (run.py, report.py, etcdctl.py) produce a `Recording` of operations (operations.py) and watches (watching.py).
+- linearizable.py finds a legal order (order.py) on a sequential model (store.py), or proves that there is none (possible.py,
+  explain.py).
+- timeline.py derives the state at every revision from that order.
+- promises.py, watches.py, causality.py and expiry.py check the other guarantees against the timeline.
+- subjects.py finds the guarantees that the history has not exercised, which are not reported to hold.
+
+Very long histories take a fast path (long.py): records/ parses them into arrays, compiled/ finds the suspicious parts, and
+excerpt/ passes only these to the checks above.
+"""

@@ -1,4 +1,12 @@
-"""Judges compactions, whose answers have no revision: against each other, reads of the past, and the revisions of their time."""
+"""Checks that the compactions in a history of etcd are linearizable.
+
+Other operations are ordered by the revisions in their responses, but a compaction is recorded without one. So linearizable.py
+has them checked separately, by the general search of conformance/histories, on a model whose only state is the last compacted
+revision.
+
+A compaction must fail if its revision is already compacted or still in the future, and a read of a compacted revision must not
+succeed. What is in the future follows from the revisions that other requests returned at about the same time.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +29,7 @@ READ = "read"
 
 
 class Use(NamedTuple):
-    """A compaction, or a read of a past revision. The answer is the error, READ, UNKNOWN, or empty."""
+    """A compaction, or a read of a past revision. `answer` is the error, READ, UNKNOWN, or empty for success."""
 
     revision: int
     call: int
@@ -30,10 +38,10 @@ class Use(NamedTuple):
 
 
 class Revisions(NamedTuple):
-    """The revisions that a store can have had at any time, by the answers to other requests.
+    """Lower and upper bounds for the revision of the store at any time, derived from responses.
 
-    `highest` are the revisions before the first write that was called at one of the times `calls` or later; `lowest` the last
-    ones shown until one of the times `ends`. Both are in order.
+    At the time `calls[i]`, the revision was at most `highest[i]`. From the time `ends[i]` on, it was at least `lowest[i]`. All
+    four are ascending.
     """
 
     calls: Sequence[int]
@@ -43,9 +51,15 @@ class Revisions(NamedTuple):
 
     @classmethod
     def of(cls, answered: Sequence[Operation]) -> Revisions:
-        """The revisions by operations whose answers have one."""
-        calls = sorted((each.call, each.answer.revision - (rank(each) == WRITES)) for each in answered)
-        ends = sorted((each.end, each.answer.revision) for each in answered)
+        """Derive the bounds from operations whose responses have a revision."""
+        calls = []
+        for operation in answered:
+            revision_before = operation.answer.revision
+            if rank(operation) == WRITES:
+                revision_before -= 1
+            calls.append((operation.call, revision_before))
+        calls.sort()
+        ends = sorted((operation.end, operation.answer.revision) for operation in answered)
         return cls(
             [call for call, _ in calls],
             [*accumulate((revision for _, revision in reversed(calls)), min)][::-1],
@@ -54,10 +68,12 @@ class Revisions(NamedTuple):
         )
 
     def during(self, call: int, end: int) -> tuple[int, int]:
-        """The lowest and the highest revision of the store during a request."""
+        """Return the lowest and the highest revision that the store can have had during a request."""
         earlier = bisect_left(self.ends, call)
         later = bisect_left(self.calls, end + 1)
-        return int(self.lowest[earlier - 1]) if earlier else 1, int(self.highest[later]) if later < len(self.calls) else NEVER
+        lowest = int(self.lowest[earlier - 1]) if earlier else 1
+        highest = int(self.highest[later]) if later < len(self.calls) else NEVER
+        return lowest, highest
 
 
 class _Request(NamedTuple):
@@ -70,7 +86,7 @@ class _Request(NamedTuple):
 
 
 class Compactions(Model):
-    """The last compacted revision."""
+    """The sequential specification of compactions. Its state is the last compacted revision."""
 
     initial = -1
 
@@ -90,7 +106,7 @@ class Compactions(Model):
 
 
 def as_history(uses: Sequence[Use], revisions: Revisions) -> list[Called]:
-    """The uses as the search takes them. Their processes are their numbers."""
+    """Convert uses into operations for the linearizability search, each by a process of its own."""
     requests = [_Request(use.revision, *revisions.during(use.call, use.end), use.answer == READ) for use in uses]
     return [
         Called(number, request, use.answer, use.call, NO_END if use.end == NEVER else use.end)
@@ -99,7 +115,7 @@ def as_history(uses: Sequence[Use], revisions: Revisions) -> list[Called]:
 
 
 class WrongCompaction(NamedTuple):
-    """A compaction or read of the past that no order allows, with those that exclude it, and a legal order of what was before."""
+    """The operation that no order allows (`stuck`), those that exclude it (`core`), and a legal order before it (`prefix`)."""
 
     stuck: Operation
     core: list[Operation]
@@ -107,19 +123,19 @@ class WrongCompaction(NamedTuple):
 
 
 def wrong_compaction(compactions: Sequence[Operation], answered: Sequence[Operation], limits: Limits) -> WrongCompaction | None:
-    """The first wrong one, if there is any. `answered` have the store's revisions."""
+    """Return the first violation, if there is any. The `answered` operations supply the store's revisions."""
     if not compactions:
         return None
-    last = max(each.request.compact.revision for each in compactions if each.request.compact)
-    reads = [each for each in answered if each.request.range and 0 < each.request.range.revision < last]
-    judged = sorted([*compactions, *reads], key=lambda each: each.call)
-    history = as_history([_use(each) for each in judged], Revisions.of(answered))
+    last = max(op.request.compact.revision for op in compactions if op.request.compact)
+    reads = [op for op in answered if op.request.range and 0 < op.request.range.revision < last]
+    checked = sorted([*compactions, *reads], key=lambda op: op.call)
+    history = as_history([_use(op) for op in checked], Revisions.of(answered))
     found = search(Compactions(), history, limits)
     if found.stuck is None:
         return None
     stuck, core, _, prefix = explain(Compactions(), history, found, limits)
-    place = dict(zip(history, judged, strict=True))
-    return WrongCompaction(place[stuck], [place[each] for each in core], [place[each] for each in prefix])
+    originals = dict(zip(history, checked, strict=True))
+    return WrongCompaction(originals[stuck], [originals[op] for op in core], [originals[op] for op in prefix])
 
 
 def _use(operation: Operation) -> Use:
@@ -127,5 +143,5 @@ def _use(operation: Operation) -> Use:
     if request.compact is None:
         assert request.range is not None
         return Use(request.range.revision, operation.call, operation.end, READ)
-    answer = UNKNOWN if operation.end == NEVER else operation.answer.client_error
-    return Use(request.compact.revision, operation.call, operation.end, answer)
+    outcome = UNKNOWN if operation.end == NEVER else operation.answer.client_error
+    return Use(request.compact.revision, operation.call, operation.end, outcome)

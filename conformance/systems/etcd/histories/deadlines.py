@@ -1,7 +1,10 @@
-"""By when leases must have ended.
+"""Computes the time by which each lease in a history of etcd must have expired, for the property `leases_end`.
 
-etcd promises no such time. A new leader gives each lease its whole TTL again (lessor.go, Promote), and without a leader none
-expires. So a lease is overdue only after a long period without any renewal, fault or request of unknown outcome.
+etcd guarantees no such time. A new leader gives each lease its whole TTL again (lessor.go, Promote), and without a leader none
+expires. So a lease counts as overdue only after a long period without any renewal, fault or request of unknown outcome.
+
+The reader of Runs (run.py) feeds all events to `Deadlines`. It and expiry.py then look for leases and keys that outlive their
+deadline.
 """
 
 from __future__ import annotations
@@ -28,7 +31,7 @@ _STARTS = ("start", "resume")
 
 
 class Period(NamedTuple):
-    """Two times in milliseconds."""
+    """An interval of time, in milliseconds."""
 
     begin: int
     end: int
@@ -45,7 +48,10 @@ class Deadline(NamedTuple):
 
 def find_missed(deadlines: Iterable[Deadline], request: Period) -> Deadline | None:
     """Return the deadline that a lease has missed if it exists at some time during a request."""
-    return next((each for each in deadlines if each.due_ms < request.begin and request.end < each.granted_again_ms), None)
+    for deadline in deadlines:
+        if deadline.due_ms < request.begin and request.end < deadline.granted_again_ms:
+            return deadline
+    return None
 
 
 class Deadlines:
@@ -65,7 +71,7 @@ class Deadlines:
         self._revoked: defaultdict[int, list[int]] = defaultdict(list)
 
     def take_event(self, action: str, actor: str, args: Mapping[str, Any], now_ms: int) -> None:
-        """Take an event of a member or of the environment. One of an unknown kind may start an outage that never ends."""
+        """Record an event of a member or of the environment. One of an unknown kind may start an outage that never ends."""
         seconds = args.get("seconds")
         if action in _STARTS or action in _STOPS:
             self._members.add(actor)
@@ -80,11 +86,12 @@ class Deadlines:
         self._faults.append(Period(now_ms, end))
 
     def take_exchange(self, exchange: Exchange, member: str, begin_ms: int, end_ms: int) -> None:
-        """Take a request to a member, with its outcome."""
+        """Record a request to a member, with its outcome."""
         self._members.add(member)
         if exchange.err is not None:
             return
         if exchange.resp is None:
+            # A missing response is a sign of a fault.
             self._faults += Period(begin_ms, begin_ms), Period(end_ms, end_ms)
         if isinstance(exchange, recorded.LeaseGrant):
             lease = exchange.req.id if exchange.resp is None else exchange.resp.id
@@ -111,54 +118,54 @@ class Deadlines:
         lives = 1 if self.has_one_member else 2
         deadlines: dict[int, list[Deadline]] = {}
         for lease, ttl, grant in self._granted:
-            again = min((each for each in self._requested[lease] if each > grant.begin), default=NEVER)
+            granted_again_ms = min((time_ms for time_ms in self._requested[lease] if time_ms > grant.begin), default=NEVER)
             quiet_ms = int(lives * 1000 * ttl / CLOCK) + grace_ms
             due_ms = _wait(grant.end, quiet_ms, faults, sorted(self._renewals[lease]))
             cause = f"it has a TTL of {ttl} s, and has had no renewal or fault for more than {quiet_ms // 1000} s"
-            deadline = Deadline(due_ms, again, cause, is_revoked=False)
-            revoked_ms = min((each for each in self._revoked[lease] if each > grant.end), default=NEVER)
+            deadline = Deadline(due_ms, granted_again_ms, cause, is_revoked=False)
+            revoked_ms = min((time_ms for time_ms in self._revoked[lease] if time_ms > grant.end), default=NEVER)
             if revoked_ms < due_ms:
                 cause = f"it was revoked more than {GRACE_MS // 1000} s before"
-                deadline = Deadline(_wait(revoked_ms, GRACE_MS, faults, ()), again, cause, is_revoked=True)
-            if deadline.due_ms < min(last_ms, again):
+                deadline = Deadline(_wait(revoked_ms, GRACE_MS, faults, ()), granted_again_ms, cause, is_revoked=True)
+            if deadline.due_ms < min(last_ms, granted_again_ms):
                 deadlines.setdefault(lease, []).append(deadline)
         return deadlines
 
     def _find_outages(self) -> Iterator[Period]:
         """Yield the periods in which no majority runs."""
         stopped: set[str] = set()
-        for at, (time, member, runs) in enumerate(self._states, 1):
-            if runs:
+        for following, (time, member, is_running) in enumerate(self._states, 1):
+            if is_running:
                 stopped.discard(member)
             else:
                 stopped.add(member)
             if 2 * len(stopped) >= len(self._members):
-                yield Period(time, self._states[at][0] if at < len(self._states) else NEVER)
+                yield Period(time, self._states[following][0] if following < len(self._states) else NEVER)
 
 
 def _join(periods: Iterable[Period]) -> list[Period]:
     """Join the sorted periods that overlap."""
     joined: list[Period] = []
-    for each in periods:
-        if joined and each.begin <= joined[-1].end:
-            joined[-1] = Period(joined[-1].begin, max(joined[-1].end, each.end))
+    for period in periods:
+        if joined and period.begin <= joined[-1].end:
+            joined[-1] = Period(joined[-1].begin, max(joined[-1].end, period.end))
         else:
-            joined.append(each)
+            joined.append(period)
     return joined
 
 
 def _wait(since_ms: int, quiet_ms: int, faults: Sequence[Period], renewals: Iterable[Period]) -> int:
-    """Return the first time at which there has been no fault or renewal for so long."""
-    first = bisect_left(faults, since_ms, key=lambda each: each.end)
-    for begin, end in merge(islice(faults, first, None), renewals):
-        if begin > since_ms + quiet_ms:
+    """Return the first time at which there has been no fault or renewal for `quiet_ms`."""
+    first = bisect_left(faults, since_ms, key=lambda fault: fault.end)
+    for start, end in merge(islice(faults, first, None), renewals):
+        if start > since_ms + quiet_ms:
             break
         since_ms = max(since_ms, end)
     return since_ms + quiet_ms
 
 
 def list_alive(exchange: Exchange, *, is_current: bool) -> list[int]:
-    """Return the leases that exist by a response about leases. Unless it `is_current`, a member's own list may be stale."""
+    """Return the leases that a response proves to exist. A member's local state counts only if it `is_current`."""
     match exchange:
         case recorded.LeaseKeepAlive(resp=recorded.LeaseGrantResponse() as renewal) if renewal.ttl > 0:
             return [renewal.id]
@@ -167,7 +174,7 @@ def list_alive(exchange: Exchange, *, is_current: bool) -> list[int]:
         case recorded.LeaseRevoke() if exchange.resp is not None:
             return [exchange.req.id]
         case recorded.LeaseLeases(resp=recorded.LeaseLeasesResponse() as listed) if is_current:
-            return [each.id for each in listed.leases]
+            return [lease.id for lease in listed.leases]
         case recorded.Range(resp=recorded.RangeResponse() as read) if is_current and exchange.req.serializable:
-            return [] if exchange.req.revision > 0 else [each.lease for each in read.kvs]
+            return [] if exchange.req.revision > 0 else [pair.lease for pair in read.kvs]
     return []

@@ -1,4 +1,7 @@
-"""Operations for people."""
+"""Formats an etcd operation as a short phrase, for the explanation of a violation.
+
+An example is `put a = '1' by client 3 at revision 7`.
+"""
 
 from __future__ import annotations
 
@@ -8,25 +11,25 @@ from kubeproof.conformance.systems.etcd.histories.operations import Operation, R
 
 
 def described(operation: Operation) -> str:
-    """A request, with the client and the revision that its answer shows."""
+    """Describe a request, with its client and the revision of its response."""
     request = operation.request
-    answer = operation.answer
+    response = operation.answer
     if request.txn is not None:
-        conditions = [each.key for each in request.txn.conditions or ()]
+        conditions = [condition.key for condition in request.txn.conditions or ()]
         text = _steps(request.txn.operations_on_success or ())
         if conditions:
-            text = f"transaction on {', '.join(conditions)}: {text}" + (
-                " (it failed)" if answer.txn and answer.txn.failure else ""
-            )
+            text = f"transaction on {', '.join(conditions)}: {text}"
+            if response.txn and response.txn.failure:
+                text += " (it failed)"
     elif request.range is not None:
         text = _range(request.range)
     elif request.compact is not None:
-        text = f"compaction at {request.compact.revision}" + (f": {answer.client_error}" if answer.client_error else "")
+        text = f"compaction at {request.compact.revision}" + (f": {response.client_error}" if response.client_error else "")
     else:
         lease = request.lease_grant or request.lease_revoke
         text = f"{'grant' if request.lease_grant else 'end'} of lease {lease.lease_id if lease else ''}"
-    shown = f" at revision {answer.revision}" if answer.revision > 0 else ""
-    return f"{text} by client {operation.client}{shown}"
+    at_revision = f" at revision {response.revision}" if response.revision > 0 else ""
+    return f"{text} by client {operation.client}{at_revision}"
 
 
 def _steps(steps: Iterable[Step]) -> str:

@@ -1,6 +1,8 @@
-"""Reads what `etcdctl -w json` prints, or etcd's JSON gateway answers: one answer a line, in the order of one terminal.
+"""Reads the output of `etcdctl -w json`, or of etcd's JSON gateway, as a history for `kubeproof check`.
 
-Such output has no requests. So the answers are compared with each other: their revisions, the pairs that they show, and watches.
+The input has one response per line, in the order of one terminal session. It contains no requests, so only part of etcd's
+guarantees can be checked: the responses are compared with each other, by their revisions, their key-value pairs and their watch
+events. Line numbers stand in for times.
 """
 
 from __future__ import annotations
@@ -44,7 +46,7 @@ class _Event(Struct):
 
 
 class Line(Struct):
-    """An answer. Those of a watch have `Events` in etcdctl, and are a `result` with `events` in the gateway."""
+    """One response. That of a watch has `Events` in etcdctl, and is a `result` with `events` in the gateway."""
 
     header: _Header | None = None
     watch_header: _Header | None = field(name="Header", default=None)
@@ -59,46 +61,52 @@ class Line(Struct):
 
 
 def read_answers(path: str, blocks: Iterator[bytes]) -> Recording:
-    """Read the answers. Raises InvalidInput."""
+    """Read the responses. Raises InvalidInput."""
     operations: list[Operation] = []
     watched: list[Response] = []
-    shown: list[Response] = []
+    returned_pairs: list[Response] = []
     lines: dict[int, int] = {}
-    decoder = LineDecoder[Line](path, Line)
-    for number, line in (
-        (at, line) for block in blocks for first, found in decoder.decode(block) for at, line in enumerate(found, first)
-    ):
-        if line is None:
-            continue
+    for number, line in _decode_lines(path, blocks):
         line = line.result or line
         if line.endpoint:
             raise InvalidInput(path, number, "expected the output of etcdctl endpoint in a file of its own")
         revision = _integer(path, number, (line.header or line.watch_header or _Header()).revision)
-        events = [_event(path, number, each) for each in line.watch_events or line.events]
-        kvs = (*line.kvs, line.prev_kv, *line.prev_kvs, *(each.prev_kv for each in line.watch_events or line.events))
-        pairs = Response([_event(path, number, _Event(each)) for each in kvs if each], revision=revision)
+        events = [_event(path, number, event) for event in line.watch_events or line.events]
+        kvs = (*line.kvs, line.prev_kv, *line.prev_kvs, *(event.prev_kv for event in line.watch_events or line.events))
+        pairs = Response([_event(path, number, _Event(kv)) for kv in kvs if kv], revision=revision)
         if events:
             watched.append(Response(events, revision=revision))
         elif line.header is not None and not line.created:
             operations.append(Operation(Request("answer"), 2 * number, Answer(revision=revision), 2 * number + 1))
             lines[id(operations[-1])] = number
-        shown.append(pairs)
+        returned_pairs.append(pairs)
         lines |= {id(item): number for item in (pairs, *watched[-1:]) if id(item) not in lines}
-    begin = Begin(min((each.answer.revision for each in operations), default=1), is_shared=True)
+    start = Begin(min((operation.answer.revision for operation in operations), default=1), is_shared=True)
     watches = [Watch(WatchRequest(with_prefix=True), watched)]
-    _restore_values(shown, watched)
+    _restore_values(returned_pairs, watched)
     states = continued((), seen_by_watches(watches), watches)
     return Recording(
-        operations, [], watches, states, False, lambda item: (path, lines[id(item)]), begin, shown=shown, lacking=LACKING
+        operations, [], watches, states, False, lambda item: (path, lines[id(item)]), start, shown=returned_pairs, lacking=LACKING
     )
 
 
-def _restore_values(shown: list[Response], watched: list[Response]) -> None:
-    """Give the pairs without a value that of another sighting: they may come from `get --keys-only`."""
-    events = [event for each in (*shown, *watched) for event in each.events or ()]
-    values = {(each.revision, each.key): each.value for each in events if each.value.value}
-    for event in (event for each in shown for event in each.events or () if not event.value.value):
-        event.value = values.get((event.revision, event.key), event.value)
+def _decode_lines(path: str, blocks: Iterator[bytes]) -> Iterator[tuple[int, Line]]:
+    decoder = LineDecoder[Line](path, Line)
+    for block in blocks:
+        for first, lines in decoder.decode(block):
+            for number, line in enumerate(lines, first):
+                if line is not None:
+                    yield number, line
+
+
+def _restore_values(returned_pairs: list[Response], watched: list[Response]) -> None:
+    """Fill in missing values from other responses with the same pair, since `get --keys-only` omits them."""
+    events = [event for response in (*returned_pairs, *watched) for event in response.events or ()]
+    values = {(event.revision, event.key): event.value for event in events if event.value.value}
+    for response in returned_pairs:
+        for event in response.events or ():
+            if not event.value.value:
+                event.value = values.get((event.revision, event.key), event.value)
 
 
 def _event(path: str, line: int, event: _Event) -> Event:

@@ -1,6 +1,10 @@
-"""Operations in the JSON of etcd's API (systems/store/answers/recorded.py) as those of the robustness tests.
+"""Converts requests and responses of etcd's API into the operations that the history checker works on.
 
-What no client of ours sends is rejected: puts that keep a value or a lease, and compares over a range.
+An *exchange* is a request with its response, in the JSON of etcd's API (systems/store/answers/recorded.py). Runs and
+write-ahead logs are read in that form. The checker uses the simpler form of etcd's robustness tests (operations.py), in which a
+put, for example, is a transaction with one step.
+
+Requests that kubeproof's clients never send are rejected: puts that keep a value or a lease, and compares over a range.
 """
 
 from __future__ import annotations
@@ -69,12 +73,14 @@ class Compare(Condition):
 
 
 def request_of(exchange: Exchange) -> Request:
-    """The request of an exchange."""
+    """Return the request of an exchange."""
     match exchange.req:
         case recorded.PutRequest() | recorded.DeleteRangeRequest():
             return Request("txn", txn=Txn(operations_on_success=[_step(exchange.req)]))
         case recorded.TxnRequest() as txn:
-            return Request("txn", txn=Txn() if exchange.resp is None and _keeps_what_it_deletes(txn) else _txn(txn))
+            if exchange.resp is None and _keeps_what_it_deletes(txn):
+                return Request("txn", txn=Txn())  # It can have had no effect.
+            return Request("txn", txn=_txn(txn))
         case recorded.RangeRequest() as read:
             return Request("range", range=_range(read))
         case recorded.CompactionRequest() as compaction:
@@ -106,31 +112,34 @@ def _step(request: Asked) -> Step:
 
 
 def _txn(txn: recorded.TxnRequest) -> Txn:
-    return Txn([_compare(each) for each in txn.compare], _steps(txn.success), _steps(txn.failure))
+    return Txn([_compare(compare) for compare in txn.compare], _steps(txn.success), _steps(txn.failure))
 
 
 def _keeps_what_it_deletes(txn: recorded.TxnRequest) -> bool:
-    """Whether a transaction deletes a key, and then keeps its value or lease: etcd rejects that, whatever there is."""
+    """Return whether a transaction deletes a key and then keeps its value or lease, which etcd rejects in any state."""
+    if txn.compare:
+        return False
     deleted: list[recorded.DeleteRangeRequest] = []
-    for each in () if txn.compare else txn.success:
-        if each.request_delete_range:
-            deleted.append(each.request_delete_range)
-        elif each.request_put and (each.request_put.ignore_value or each.request_put.ignore_lease):
-            key = each.request_put.key
+    for operation in txn.success:
+        if operation.request_delete_range:
+            deleted.append(operation.request_delete_range)
+        elif operation.request_put and (operation.request_put.ignore_value or operation.request_put.ignore_lease):
+            key = operation.request_put.key
             return any(
-                gone.key == key or (gone.key < key and (key < gone.range_end or gone.range_end == ALL)) for gone in deleted
+                delete.key == key or (delete.key < key and (key < delete.range_end or delete.range_end == ALL))
+                for delete in deleted
             )
     return False
 
 
 def _steps(operations: Iterable[recorded.RequestOp]) -> list[Step]:
-    found = []
-    for each in operations:
-        request = _asked(each)
+    steps = []
+    for operation in operations:
+        request = _asked(operation)
         if request is None:
             raise CannotBeJudged("req: expected a request in each operation of a transaction")
-        found.append(_step(request))
-    return found
+        steps.append(_step(request))
+    return steps
 
 
 def _asked(operation: recorded.RequestOp) -> Asked | None:
@@ -148,7 +157,7 @@ def _compare(compare: recorded.Compare) -> Condition:
 def _range(request: recorded.RangeRequest) -> Range:
     lowest = (request.min_mod_revision, request.min_create_revision)
     highest = (request.max_mod_revision or NEVER, request.max_create_revision or NEVER)
-    by = _FIELDS.get(str(request.sort_target or "KEY"), _FIELDS["KEY"])
+    sort_key = _FIELDS.get(str(request.sort_target or "KEY"), _FIELDS["KEY"])
     is_cut_first = request.limit > 0 and request.sort_order in (0, "NONE") and lowest == (0, 0) and highest == (NEVER, NEVER)
 
     def arranged(pairs: list[Pair]) -> list[Pair]:
@@ -161,7 +170,7 @@ def _range(request: recorded.RangeRequest) -> Range:
         kept = [
             pair for pair in pairs if lowest[0] <= pair.mod_revision <= highest[0] and lowest[1] <= pair.created <= highest[1]
         ]
-        return sorted(kept, key=by, reverse=request.sort_order == "DESCEND")
+        return sorted(kept, key=sort_key, reverse=request.sort_order == "DESCEND")
 
     limit = max(0, request.limit)
     revision = max(0, request.revision)
@@ -177,11 +186,11 @@ def _range(request: recorded.RangeRequest) -> Range:
     )
 
 
-# ---- answers
+# ---- responses
 
 
 def answer_of(exchange: Exchange) -> Answer | None:
-    """The answer of an exchange; None if the request was rejected, so that it has had no effect."""
+    """Return the response of an exchange, or None if the request was rejected and has had no effect."""
     if exchange.err is not None:
         if isinstance(exchange.req, recorded.CompactionRequest):
             for error in (FUTURE, COMPACTED):
@@ -210,7 +219,7 @@ def _pairs(kvs: Iterable[recorded.KeyValue]) -> list[Pair]:
 
 
 def pair_of(kv: recorded.KeyValue) -> Pair:
-    """An existing key. Its creation is recorded, so a missing one must not become 0, which is not compared."""
+    """Convert an existing key. A missing creation revision becomes -1, since 0 would exempt it from comparison."""
     return Pair(kv.key, Value(kv.value), kv.mod_revision, kv.version, kv.create_revision or -1, kv.lease)
 
 
@@ -240,24 +249,24 @@ def _result(request: object, response: object) -> Result:
     raise CannotBeJudged("resp: expected the response to each operation of the transaction")
 
 
-def _txn_answer(request: recorded.TxnRequest, answer: recorded.TxnResponse) -> TxnAnswer:
-    operations: Sequence[recorded.RequestOp] = request.success if answer.succeeded else request.failure
-    if len(operations) != len(answer.responses):
-        raise CannotBeJudged(f"resp: expected {len(operations)} responses, got {len(answer.responses)}")
+def _txn_answer(request: recorded.TxnRequest, response: recorded.TxnResponse) -> TxnAnswer:
+    operations: Sequence[recorded.RequestOp] = request.success if response.succeeded else request.failure
+    if len(operations) != len(response.responses):
+        raise CannotBeJudged(f"resp: expected {len(operations)} responses, got {len(response.responses)}")
     results = []
-    for asked, given in zip(operations, answer.responses, strict=True):
-        sent = asked.request_put or asked.request_delete_range or asked.request_range or asked.request_txn
+    for operation, inner in zip(operations, response.responses, strict=True):
+        sent = _asked(operation)
         results.append(
-            _result(sent, given.response_put or given.response_delete_range or given.response_range or given.response_txn)
+            _result(sent, inner.response_put or inner.response_delete_range or inner.response_range or inner.response_txn)
         )
-    return TxnAnswer(not answer.succeeded, results)
+    return TxnAnswer(not response.succeeded, results)
 
 
-def inner_revisions(answer: recorded.TxnResponse) -> Iterator[tuple[int, bool]]:
-    """The revisions in the headers within a transaction, each with whether it is that of a put. etcd leaves some empty."""
-    for each in answer.responses:
-        inner = each.response_put or each.response_delete_range or each.response_range or each.response_txn
+def inner_revisions(response: recorded.TxnResponse) -> Iterator[tuple[int, bool]]:
+    """Yield the revisions in the headers within a transaction, each with whether it is that of a put. etcd leaves some empty."""
+    for item in response.responses:
+        inner = item.response_put or item.response_delete_range or item.response_range or item.response_txn
         if inner is not None and inner.header is not None and inner.header.revision:
-            yield inner.header.revision, each.response_put is not None
-        if each.response_txn is not None:
-            yield from inner_revisions(each.response_txn)
+            yield inner.header.revision, item.response_put is not None
+        if item.response_txn is not None:
+            yield from inner_revisions(item.response_txn)

@@ -1,4 +1,9 @@
-"""Leases end by themselves, and not early: what the order of operations and the watches show of their keys."""
+"""Checks the expiry of leases in a history of etcd: it comes neither too early (`lease_kept`) nor never (`leases_end`).
+
+An expiry has no request, and is visible only because the keys of the lease are deleted. Its revision is inferred from the
+linearization and from watches, and its time from the first client that observes the deletion. leases.py computes how long a
+lease must live, and deadlines.py by when it must have expired.
+"""
 
 from __future__ import annotations
 
@@ -16,43 +21,46 @@ from kubeproof.conformance.systems.etcd.histories.watching import Response, Watc
 
 
 def find_expiries(order: Sequence[Taken], timeline: Timeline) -> Iterator[tuple[int, int]]:
-    """Yield the revisions at which a lease has ended by itself, with the lease. After the last operation, only watches tell."""
-    for each in order:
-        if each.operation.client == SERVER and each.operation.request.lease_revoke:
-            yield each.place // 2, each.operation.request.lease_revoke.lease_id
+    """Yield each revision at which a lease has expired, with the lease. After the last operation, only watches tell."""
+    for taken in order:
+        if taken.operation.client == SERVER and taken.operation.request.lease_revoke:
+            yield taken.place // 2, taken.operation.request.lease_revoke.lease_id
     for revision, changes in timeline.between(timeline.ordered + 1, timeline.last):
         key = next(iter(changes))
         before = timeline.pair(key, revision - 1)
+        # A revision that only deletes keys, the first of which is known to have had a lease, counts as an expiry.
         if before and before.lease and not any(changes.values()) and timeline.is_known(key, revision - 1):
             yield revision, before.lease
 
 
 def lease_kept(recording: Recording, known: Known) -> Iterator[Broken]:
-    """A lease ends by itself only when its time to live is over, counted from its last renewal.
+    """A lease expires only when its time to live is over, counted from its last renewal.
 
     Where a request without a response may have deleted the keys instead, their absence proves nothing.
     """
     if not known.expired:
         return
-    unanswered = [each for each in recording.operations if each.end == NEVER]
-    grants = [each for each in recording.operations if each.request.lease_grant and each.end != NEVER]
+    unanswered = [op for op in recording.operations if op.end == NEVER]
+    grants = [op for op in recording.operations if op.request.lease_grant and op.end != NEVER]
     delivered = _find_deliveries(recording, dict(known.expired))
     for revision, lease in known.expired:
         keys = known.timeline.changes[revision].keys()
-        if any(may_delete(each.request, key) for each in unanswered for key in keys):
+        if any(may_delete(op.request, key) for op in unanswered for key in keys):
             continue
         proof: Response | Operation
         if revision in delivered:
             proof = delivered[revision]
             time = proof.time
-        elif read := _find_read_without(known, revision, keys - {key for each in unanswered for key in changed_keys(each)}):
+        elif read := _find_read_without(known, revision, keys - {key for op in unanswered for key in changed_keys(op)}):
             proof = read
             time = recording.times[read.end]
         else:
             continue
         granted = _find_grant(recording, grants, lease, revision)
-        kept = (until for begun, until in recording.renewals.get(lease, ()) if granted.begin <= begun < min(time, granted.end))
-        if (early_ms := max(kept, default=0) - time) > 0:
+        guaranteed_until = (
+            until for renewed, until in recording.renewals.get(lease, ()) if granted.begin <= renewed < min(time, granted.end)
+        )
+        if (early_ms := max(guaranteed_until, default=0) - time) > 0:
             yield Broken(proof, f"lease {lease} has expired {early_ms} ms too early")
 
 
@@ -68,12 +76,13 @@ def _find_deliveries(recording: Recording, expired: dict[int, int]) -> dict[int,
 
 def _find_read_without(known: Known, revision: int, keys: set[str]) -> Operation | None:
     """Return the first read that lacks one of the keys that were deleted at a revision."""
-    for place, _, operation, _ in known.order:
-        if place // 2 < revision or operation.end == NEVER:
+    for position, _, operation, _ in known.order:
+        if position // 2 < revision or operation.end == NEVER:
             continue
         for wanted, result in operation.reads():
-            returned = {each.key for each in result.pairs or ()}
+            returned = {pair.key for pair in result.pairs or ()}
             selection = WatchRequest(wanted.start, end=wanted.end)
+            # Only a read of the latest revision that no limit has cut short proves that a key is absent.
             if not wanted.revision and len(returned) == result.count and any(map(selection.selects, keys - returned)):
                 return operation
     return None
@@ -81,25 +90,25 @@ def _find_read_without(known: Known, revision: int, keys: set[str]) -> Operation
 
 def _find_grant(recording: Recording, grants: Sequence[Operation], lease: int, revision: int) -> Period:
     """Return the time from the last grant of a lease before a revision until the next one: clients may use an id again."""
-    begin = 0
+    start = 0
     end = NEVER
-    for each in grants:
-        if each.request.lease_grant and each.request.lease_grant.lease_id == lease:
-            if each.answer.revision < revision:
-                begin = max(begin, recording.times[each.call])
+    for grant in grants:
+        if grant.request.lease_grant and grant.request.lease_grant.lease_id == lease:
+            if grant.answer.revision < revision:
+                start = max(start, recording.times[grant.call])
             else:
-                end = min(end, recording.times[each.call])
-    return Period(begin, end)
+                end = min(end, recording.times[grant.call])
+    return Period(start, end)
 
 
 def leases_end(recording: Recording, known: Known) -> Iterator[Broken]:
-    """The keys of a lease that no client renews are deleted. Any response shows by its revision that they have not been."""
+    """The keys of a lease that no client renews are deleted. The revision of any response can prove that they were not."""
     overdue = dict(recording.deadlines)
     attached: dict[str, int] = {}
-    for place, _, operation, changes in known.order:
+    for position, _, operation, changes in known.order:
         if not overdue:
             return
-        revision = place // 2
+        revision = position // 2
         if operation.request.type == OTHERS or (changes and known.timeline.guessed_between(revision, revision)):
             attached.clear()  # That revision may have been the end of any lease.
             continue

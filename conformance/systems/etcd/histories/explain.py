@@ -1,7 +1,10 @@
-"""Explains why the answers of a store are not linearizable: the fewest that exclude each other, and an order of what was before.
+"""Reduces a violation of linearizability in a history of etcd to a few operations that a person can verify.
 
-Those that exclude each other are about one key. What is left out of them may have done anything to that key at the revision that
-it made. So they exclude each other whatever the others did, and each of them is needed.
+The result is a *core*, a minimal set of operations whose responses contradict each other, and the order of the operations
+before the conflict. A typical core is a put and a later read that misses it.
+
+All operations of a core concern one key. While the set is minimized, an omitted write is assumed to have done anything to that
+key at its revision. So the core is contradictory whatever the other operations did, and each of its members is needed.
 """
 
 from __future__ import annotations
@@ -35,9 +38,9 @@ from kubeproof.conformance.systems.etcd.histories.possible import PossibleStore,
 UNKNOWN = -(2**62)
 """The version of a pair that some other request has written. Further changes leave it far below 0."""
 FIRST_OPERATIONS = 64
-"""So many operations before a conflict are tried first."""
+"""The number of operations before a conflict that are tried first."""
 MOST_KEYS = 100
-"""Of a range, that are tried."""
+"""The maximum number of keys of a range for which a core is sought."""
 
 
 class Explanation(NamedTuple):
@@ -48,9 +51,9 @@ class Explanation(NamedTuple):
 
 
 class Part(NamedTuple):
-    """What is known of a history of which only the operations about some keys are given.
+    """Describes an excerpt of a history that has only the operations on some `keys`.
 
-    `unmade` are the revisions that no answered request has made.
+    `unmade` are the revisions of the whole history that no request with a response has created.
     """
 
     keys: Collection[str]
@@ -68,11 +71,11 @@ def explain(
     """Explain a conflict between operations, of which only a `part` may be given. `can_expire`: leases may end by themselves."""
     if conflict.core or conflict.prefix:
         return Explanation(conflict.core, conflict.prefix)
-    ordered = by_revision(each for each in operations if each.end != NEVER and each.answer.revision > 0)
+    ordered = by_revision(op for op in operations if op.end != NEVER and op.answer.revision > 0)
     if conflict.other is not None:  # it had returned before the other one was called
         stuck = {id(conflict.operation), id(conflict.other)}
-        return Explanation([conflict.other, conflict.operation], [*takewhile(lambda each: id(each) not in stuck, ordered)])
-    prefix = [*takewhile(lambda each: each is not conflict.operation, ordered)]
+        return Explanation([conflict.other, conflict.operation], [*takewhile(lambda op: id(op) not in stuck, ordered)])
+    prefix = [*takewhile(lambda op: op is not conflict.operation, ordered)]
     try:
         return Explanation(_core(conflict.operation, prefix, operations, part, limits, can_expire=can_expire), prefix)
     except LimitReached:
@@ -88,30 +91,34 @@ def _core(
     *,
     can_expire: bool,
 ) -> list[Operation]:
-    writes = {each.answer.revision: each for each in (*prefix, stuck) if rank(each) != READS}
-    unanswered = [each for each in operations if each.end == NEVER]
+    """Try each key of the `stuck` operation, and minimize the first set of operations on it that is contradictory."""
+    writes = {operation.answer.revision: operation for operation in (*prefix, stuck) if rank(operation) != READS}
+    unanswered = [operation for operation in operations if operation.end == NEVER]
     revisions = _revisions((*prefix, stuck)) if part is None else sorted({*writes, *part.unmade})
-    keys = (each for each in _keys(stuck, operations) if part is None or each in part.keys)
+    keys = (key for key in _keys(stuck, operations) if part is None or key in part.keys)
     for key in islice(keys, MOST_KEYS):
-        concerned = [each for each in (*prefix, stuck) if _is_about(each, key)]
-        can_change = can_expire or any(_is_about(each, key) for each in unanswered)
-        open_ = [each for each in revisions if (_is_about(writes[each], key) if each in writes else can_change)]
+        concerned = [operation for operation in (*prefix, stuck) if _is_about(operation, key)]
+        can_change = can_expire or any(_is_about(operation, key) for operation in unanswered)
+        # These are the revisions at which the key may have changed.
+        may_change_at = [
+            revision for revision in revisions if (_is_about(writes[revision], key) if revision in writes else can_change)
+        ]
 
-        def is_illegal(kept: list[Operation], key: str = key, open_: list[int] = open_) -> bool:
+        def is_illegal(kept: list[Operation], key: str = key, may_change_at: list[int] = may_change_at) -> bool:
             try:
-                check_all(_OneKey(key, open_), kept, limits)
+                check_all(_OneKey(key, may_change_at), kept, limits)
             except Conflict:
                 return True
             return False
 
-        for length in _lengths(len(concerned)):  # what excludes the answer is mostly near
+        for length in _lengths(len(concerned)):  # The cause is usually shortly before the conflict.
             if is_illegal(concerned[-length:]):
                 return fewest(concerned[-length:], is_illegal, MOST_OPERATIONS // length)
     return []
 
 
 def _lengths(most: int) -> Iterator[int]:
-    """Lengths that grow up to the last one."""
+    """Yield exponentially growing lengths, and finally `most`."""
     length = FIRST_OPERATIONS
     while length < most:
         yield length
@@ -120,22 +127,22 @@ def _lengths(most: int) -> Iterator[int]:
 
 
 def _revisions(answered: Iterable[Operation]) -> list[int]:
-    """The revisions that answers show, and one of those between each two of them: the others would change nothing."""
+    """Return the revisions in responses, and one from each gap between them. The rest of a gap would make no difference."""
     found = set()
-    for each in answered:
-        found |= {each.answer.revision - 1, each.answer.revision}
-        for result in (each.answer.range, *((each.answer.txn and each.answer.txn.results) or ())):
+    for operation in answered:
+        found |= {operation.answer.revision - 1, operation.answer.revision}
+        for result in (operation.answer.range, *((operation.answer.txn and operation.answer.txn.results) or ())):
             found.update(pair.mod_revision for pair in (result and result.pairs) or ())
     return sorted(found)
 
 
 class _OneKey(PossibleStore):
-    """All pairs that one key may have. At each of the revisions `open_`, requests that are left out may have changed it."""
+    """The possible states of one key. At each of the revisions `may_change_at`, an omitted request may have changed it."""
 
-    def __init__(self, key: str, open_: Sequence[int]) -> None:
+    def __init__(self, key: str, may_change_at: Sequence[int]) -> None:
         super().__init__([])
         self._key = key
-        self._open = open_
+        self._open = may_change_at
 
     def skip_to(self, revision: int, latest_call: int, following: Operation) -> None:  # noqa: ARG002
         for made in self._open[bisect_right(self._open, self.revision) : bisect_right(self._open, revision)]:
@@ -147,6 +154,7 @@ class _OneKey(PossibleStore):
         self.pairs[self._key] |= {None, Pair(self._key, NO_VALUE, revision, UNKNOWN)}
 
     def may_hold(self, condition: Condition, expected: bool, pair: Pair | None) -> bool:
+        # Of a pair that an omitted request has written, only the revision is known. Any other condition may go either way.
         is_by_revision = type(condition) is Condition and condition.expected_version <= 0
         return (pair is not None and pair.version < 0 and not is_by_revision) or super().may_hold(condition, expected, pair)
 
@@ -171,7 +179,7 @@ class _OneKey(PossibleStore):
 
 
 def _is_about(operation: Operation, key: str) -> bool:
-    """Whether an operation may read or change a key."""
+    """Return whether an operation may read or change a key."""
     request = operation.request
     if request.txn is not None:
         return _is_txn_about(request.txn, key)
@@ -196,11 +204,13 @@ def _is_txn_about(txn: Txn, key: str) -> bool:
 
 
 def _selects(start: str, end: str, key: str) -> bool:
-    return start <= key and (key < end or end == ALL) if end else key == start
+    if not end:
+        return key == start
+    return start <= key and (key < end or end == ALL)
 
 
 def _keys(operation: Operation, operations: Iterable[Operation]) -> Iterator[str]:
-    """The keys that an operation is about, of those that are recorded."""
+    """Yield the keys of the history that an operation may read or change."""
     written = chain.from_iterable(map(changed_keys, operations))
-    shown = (pair.key for pair in (operation.answer.range and operation.answer.range.pairs) or ())
-    yield from (key for key in dict.fromkeys(chain(shown, written)) if _is_about(operation, key))
+    returned = (pair.key for pair in (operation.answer.range and operation.answer.range.pairs) or ())
+    yield from (key for key in dict.fromkeys(chain(returned, written)) if _is_about(operation, key))

@@ -1,4 +1,9 @@
-"""How long leases have to live, and on which terms, by what clients were told."""
+"""Checks the responses of etcd's lease API against the grants and renewals in the same history.
+
+The reader of Runs (run.py) uses both classes. `Leases` tracks how long each lease is guaranteed to live, and notices one that
+is reported as expired too early (`lease_kept`). `Terms` checks that the ids, TTLs and attached keys in responses are ones that
+clients have requested (`lease_terms`).
+"""
 
 from __future__ import annotations
 
@@ -11,12 +16,12 @@ from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
 
 CLOCK = 0.9
-"""A lease may end after this part of its time, as the clock of a member may be too fast."""
+"""A lease may expire after this fraction of its TTL, as the clock of a member may be too fast."""
 NOT_FOUND = "requested lease not found"
 
 
 class Leases:
-    """Times are in milliseconds."""
+    """Tracks the guaranteed lifetime of each lease. Times are in milliseconds."""
 
     def __init__(self) -> None:
         self.renewals: defaultdict[int, list[tuple[int, int]]] = defaultdict(list)
@@ -26,19 +31,19 @@ class Leases:
         self._revoked: Counter[int] = Counter()
 
     def revoke(self, lease: int) -> None:
-        """Take a request to revoke a lease: from now on it may be gone."""
+        """Record a request to revoke a lease, which may be missing from now on."""
         self._revoked[lease] += 1
 
     def take(self, exchange: Exchange, request: Request, asked_ms: int, now_ms: int) -> int:
-        """Take an answer. Returns how long a lease should still have lived that is said to be gone, or else 0."""
-        answer = exchange.resp
-        if isinstance(answer, recorded.LeaseGrantResponse) and answer.ttl > 0:
-            until = asked_ms + int(CLOCK * 1000 * answer.ttl)
-            self.renewals[answer.id].append((asked_ms, until))
-            self._kept[answer.id] = now_ms, until
+        """Record a response. If it reports a lease as missing, return how much longer that should have lived, and otherwise 0."""
+        response = exchange.resp
+        if isinstance(response, recorded.LeaseGrantResponse) and response.ttl > 0:
+            until = asked_ms + int(CLOCK * 1000 * response.ttl)
+            self.renewals[response.id].append((asked_ms, until))
+            self._kept[response.id] = now_ms, until
             return 0
         match exchange:
-            case recorded.LeaseKeepAlive() if answer is not None:
+            case recorded.LeaseKeepAlive() if response is not None:
                 suspects = [exchange.req.id]
             case recorded.LeaseTimeToLive() if exchange.resp is not None and exchange.resp.ttl < 0:
                 suspects = [exchange.req.id]
@@ -49,11 +54,12 @@ class Leases:
                 suspects = [step.put.lease_id for step in request.txn.steps() if step.put and step.put.lease_id]
             case _:
                 return 0
-        return min((self._left_ms(each, asked_ms, now_ms) for each in suspects), default=0)
+        return min((self._left_ms(lease, asked_ms, now_ms) for lease in suspects), default=0)
 
-    def _left_ms(self, lease: int, asked_ms: int, now_ms: int) -> int:
+    def _left_ms(self, lease: int, sent_ms: int, now_ms: int) -> int:
         known_ms, until = self._kept.get(lease, (0, 0))
-        return max(0, until - now_ms) if known_ms < asked_ms and self._revoked[lease] <= 0 else 0
+        # A renewal is binding only if it was acknowledged before this request was sent, and no client has revoked the lease.
+        return max(0, until - now_ms) if known_ms < sent_ms and self._revoked[lease] <= 0 else 0
 
 
 class Terms:
@@ -64,7 +70,7 @@ class Terms:
 
     def __init__(self, exchanges: Iterable[tuple[Exchange, Request]]) -> None:
         self._ttls: dict[int, set[int | None]] = {}
-        """None is the TTL of a grant without an answer. If the server chose its id, that is 0."""
+        """None is the TTL of a grant without a response. If the server chose its id, that is 0."""
         self._keys: set[tuple[int, str]] = set()
         for exchange, request in exchanges:
             if isinstance(exchange, recorded.LeaseGrant) and exchange.err is None and request.lease_grant:
@@ -73,10 +79,12 @@ class Terms:
                 self._keys.update((step.put.lease_id, step.put.key) for step in request.txn.steps() if step.put)
 
     def problem(self, exchange: Exchange) -> str:
-        """Why a response cannot be about the leases of the clients; empty if it can."""
-        wanted, shown = (getattr(each, "id", None) for each in (exchange.req, exchange.resp))
-        if shown not in (None, wanted) and (wanted or not isinstance(exchange, recorded.LeaseGrant)):
-            return f"the response is about lease {shown}, the request about {wanted}"
+        """Return why a response does not fit the leases of the clients, or an empty string if it does."""
+        wanted = getattr(exchange.req, "id", None)
+        returned = getattr(exchange.resp, "id", None)
+        server_chooses_id = not wanted and isinstance(exchange, recorded.LeaseGrant)
+        if returned not in (None, wanted) and not server_chooses_id:
+            return f"the response is about lease {returned}, the request about {wanted}"
         match exchange:
             case recorded.LeaseGrant(resp=recorded.LeaseGrantResponse() as grant) if grant.ttl < max(1, exchange.req.ttl):
                 return f"lease {grant.id} is granted with a TTL of {grant.ttl} s, but {exchange.req.ttl} s were requested"
@@ -89,7 +97,7 @@ class Terms:
                     )
                 return self._wrong_ttl(state.id, state.granted_ttl)
             case recorded.LeaseLeases(resp=recorded.LeaseLeasesResponse() as listed):
-                if _are_wrong([each.id for each in listed.leases], lambda lease: lease in self._ttls or 0 in self._ttls):
+                if _are_wrong([entry.id for entry in listed.leases], lambda lease: lease in self._ttls or 0 in self._ttls):
                     return "a lease is listed twice, or although it was never granted"
         return ""
 
@@ -103,7 +111,7 @@ def _are_wrong(items: Sequence[Any], is_possible: Callable[[Any], bool]) -> bool
 
 
 def may_delete(request: Request, key: str) -> bool:
-    """Whether a request may delete a key."""
+    """Return whether a request may delete a key."""
     steps = request.txn.steps() if request.txn else ()
     return request.lease_revoke is not None or any(
         step.type == DELETE and step.delete is not None and _selects(step.delete, key) for step in steps
@@ -111,4 +119,6 @@ def may_delete(request: Request, key: str) -> bool:
 
 
 def _selects(delete: Delete, key: str) -> bool:
-    return delete.key <= key and (key < delete.end or delete.end == ALL) if delete.end else key == delete.key
+    if not delete.end:
+        return key == delete.key
+    return delete.key <= key and (key < delete.end or delete.end == ALL)

@@ -1,8 +1,11 @@
-"""Whether the operations of etcd's clients are linearizable.
+"""Decides whether a history of etcd is linearizable: whether one order of all operations explains every response.
 
-An order is derived from the revisions, with the help of watches or the log. If that fails, the answers may contradict each other
-whatever the requests without an answer have done, which is a proof; else the search is repeated without that help, which may be
-wrong itself.
+After the compactions (compactions.py), it tries up to three things:
+
+- It derives an order from the revisions (order.py). Watches or the members' log serve as hints for what the requests without a
+  response have done.
+- If that fails, it tries to prove that the responses contradict each other whatever those requests have done (possible.py).
+- Otherwise it repeats the search without the hints, which may be wrong themselves.
 """
 
 from __future__ import annotations
@@ -19,7 +22,7 @@ from kubeproof.conformance.systems.etcd.histories.possible import contradiction
 
 
 class Linearizability(NamedTuple):
-    """`holds` with the order, `violated` with the operation whose answer no order allows, or `unknown` with the limit."""
+    """The verdict: `holds` with the order, `violated` with the conflict, or `unknown` with the limit that was reached."""
 
     verdict: Verdict
     order: Sequence[Taken] = ()
@@ -28,7 +31,7 @@ class Linearizability(NamedTuple):
 
 
 def judge(operations: Sequence[Operation], evidence: Evidence, begin: Begin, limits: Limits) -> Linearizability:
-    """Judge all operations but reads that may be stale. Unanswered ones end at NEVER."""
+    """Check operations, which must not include serializable reads. Those without a response end at NEVER."""
     try:
         return _judge(operations, evidence, begin, limits)
     except Conflict as conflict:
@@ -38,17 +41,17 @@ def judge(operations: Sequence[Operation], evidence: Evidence, begin: Begin, lim
 
 
 def _judge(operations: Sequence[Operation], evidence: Evidence, begin: Begin, limits: Limits) -> Linearizability:
-    answered = [each for each in operations if each.end != NEVER and each.answer.revision > 0]
-    unknown = [each for each in operations if each.end == NEVER and not (each.request.range or each.request.compact)]
-    compactions = [each for each in operations if each.request.compact]
+    answered = [op for op in operations if op.end != NEVER and op.answer.revision > 0]
+    unknown = [op for op in operations if op.end == NEVER and not (op.request.range or op.request.compact)]
+    compactions = [op for op in operations if op.request.compact]
     if wrong := wrong_compaction(compactions, answered, limits):
         raise Conflict("no order of the compactions allows this response", wrong.stuck, core=wrong.core, prefix=wrong.prefix)
-    shown = _shown_by_compactions(compactions, max((each.answer.revision for each in answered), default=1))
-    answered += [operation for operation, _ in shown]
+    stand_ins = _shown_by_compactions(compactions, max((op.answer.revision for op in answered), default=1))
+    answered += [operation for operation, _ in stand_ins]
     try:
         return _ordered(answered, unknown, evidence, begin, limits)
     except Conflict as conflict:
-        recorded = {id(operation): compaction for operation, compaction in shown}
+        recorded = {id(operation): compaction for operation, compaction in stand_ins}
         conflict.operation = recorded.get(id(conflict.operation), conflict.operation)
         conflict.other = recorded.get(id(conflict.other), conflict.other)
         raise
@@ -60,15 +63,23 @@ def _ordered(
     try:
         return Linearizability(Verdict.HOLDS, order_of(answered, unknown, evidence, begin, limits))
     except (Conflict, Undecided):
+        # The proof knows neither unrecorded clients nor the expiry of leases.
         if not (begin.is_shared or begin.expiring) and (certain := contradiction(answered, unknown, limits)):
             raise certain from None
         return Linearizability(Verdict.HOLDS, order_of(answered, unknown, {}, begin, limits))
 
 
 def _shown_by_compactions(compactions: Sequence[Operation], last: int) -> list[tuple[Operation, Operation]]:
-    """Compactions at revisions that no other answer shows: each with this as its answer, and as it was recorded."""
-    return [
-        (Operation(each.request, each.call, Answer(revision=each.request.compact.revision), each.end, each.client), each)
-        for each in compactions
-        if each.request.compact and each.request.compact.revision > last and each.end != NEVER and not each.answer.client_error
-    ]
+    """Pair each successful compaction beyond the revision `last` with a stand-in that returns the compacted revision.
+
+    Such a compaction proves that the store has reached a revision which no other response contains.
+    """
+    pairs = []
+    for operation in compactions:
+        compact = operation.request.compact
+        has_succeeded = operation.end != NEVER and not operation.answer.client_error
+        if compact and compact.revision > last and has_succeeded:
+            response = Answer(revision=compact.revision)
+            stand_in = Operation(operation.request, operation.call, response, operation.end, operation.client)
+            pairs.append((stand_in, operation))
+    return pairs

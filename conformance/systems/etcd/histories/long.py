@@ -1,6 +1,9 @@
-"""Long reports. Compiled code judges what is ordinary and right, in a tenth of the time that `judge` takes.
+"""The fast path of `kubeproof check` for very large reports of etcd's robustness tests.
 
-What is in doubt is judged by an excerpt, with the same result. If none is known to be enough, `judge` takes the whole report.
+Compiled code (compiled/) confirms the ordinary, correct part of a history in a tenth of the time that the Python checker
+(judge.py) takes. What it cannot confirm is cut out as a small excerpt (excerpt/), on which the Python checker gives the same
+result as on the whole. If the report is short or unusual, or no excerpt is known to suffice, the caller checks all of it in
+Python.
 """
 
 from __future__ import annotations
@@ -15,15 +18,15 @@ from kubeproof.conformance.systems.etcd.histories.report import files_of, has_lo
 from kubeproof.conformance.systems.etcd.histories.subjects import Shown
 
 LEAST_BYTES = 1 << 24
-"""A shorter report is judged in about the time in which numba is loaded."""
+"""A shorter report is checked in about the time that it takes to load numba."""
 UNCACHED = 8
-"""Without cached machine code, a report must be so many times longer. A shorter one is judged before the compiler is done."""
+"""Without cached machine code, a report must be this many times longer to be worth the wait for the compiler."""
 PACKED = 10
-"""How many times longer the text of a compressed file is, about."""
+"""The approximate ratio of the length of a text to that of its compressed file."""
 
 
 def judge_long(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> Judged | None:
-    """Judge a long report; None if it takes `judge`."""
+    """Check a long report. Returns None if the fast path does not apply."""
     files = [files_of(folder, name) for name in ("operations.json", "serializable.json", "watch.json")]
     length = sum(path.stat().st_size * (PACKED if path.suffix == ".gz" else 1) for paths in files for path in paths)
     if length < least or has_log(folder):
@@ -39,7 +42,7 @@ def judge_long(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> Judged
     if found is None:
         return None
     counts = found.counts
-    shown = Shown(
+    coverage = Shown(
         answers=counts.answered > 1,
         succession=counts.first_end < counts.last_call,
         events=counts.events > 0,
@@ -57,7 +60,7 @@ def judge_long(folder: Path, limits: Limits, least: int = LEAST_BYTES) -> Judged
     excerpt = excerpt_of(found, [str(path) for paths in files for path in paths], unique, limits)
     if excerpt is None:
         return None
-    return judged(*excerpt, shown, limits)._replace(events=counts.operations + counts.stale_reads + counts.responses)
+    return judged(*excerpt, coverage, limits)._replace(events=counts.operations + counts.stale_reads + counts.responses)
 
 
 def _is_cached() -> bool:

@@ -1,6 +1,8 @@
-"""Requests to etcd and its answers, in the JSON of etcd's robustness tests, from which they are decoded.
+"""The data types of a client history of etcd: requests, responses, and operations, which pair the two with their times.
 
-Fields that are named in lower case there are none of that format. Only operations of other formats have them (exchanges.py).
+All checkers of this package work on these types. They mirror the JSON of etcd's robustness tests, so that reports are decoded
+directly into them. Fields whose JSON name is in lower case are not part of that format; only operations converted from etcd's
+API have them (exchanges.py).
 """
 
 from __future__ import annotations
@@ -12,7 +14,7 @@ from msgspec import Struct, field
 RANGE, PUT, DELETE = "range-operation", "put-operation", "delete-operation"
 """Types of operations in a transaction, and of events."""
 OTHERS = "others"
-"""The type of requests that change keys which are not recorded, up to the revision in `compact`."""
+"""The type of a synthetic request that stands for writes of unrecorded clients, up to the revision in `compact`."""
 NEVER = 2**63 - 1
 """The end of an operation whose outcome the client never learnt."""
 COMPACTED = "mvcc: required revision has been compacted"
@@ -29,16 +31,16 @@ class Value(Struct, frozen=True, gc=False, rename="pascal"):
     hash: int = 0
 
     def is_same(self, other: Value) -> bool:
-        """Whether the two may be the same value."""
+        """Return whether the two may be the same value."""
         return self == other or (bool(self.hash) != bool(other.hash) and self._hashed() == other._hashed())
 
     def _hashed(self) -> int:
         if self.hash:
             return self.hash
-        found = 0x811C9DC5
+        digest = 0x811C9DC5
         for byte in self.value.encode():
-            found = (found ^ byte) * 0x01000193 & 0xFFFFFFFF
-        return found
+            digest = (digest ^ byte) * 0x01000193 & 0xFFFFFFFF
+        return digest
 
     def __str__(self) -> str:
         return f"#{self.hash}" if self.hash else repr(self.value)
@@ -48,7 +50,7 @@ NO_VALUE = Value()
 
 
 NO_VERSION = -1
-"""The version of shown pairs in a recording of a store that has no versions, such as kine."""
+"""The version of the pairs that a store without versions, such as kine, has returned."""
 
 
 class Pair(Struct, frozen=True, gc=False, rename="pascal"):
@@ -66,7 +68,7 @@ class Pair(Struct, frozen=True, gc=False, rename="pascal"):
 
 
 class Range(Struct, gc=False, rename="pascal"):
-    """A read of one key, or of all from `start` to before `end`, at a revision; 0 is the newest."""
+    """A read of one key, or of all from `start` to before `end`, at a revision; 0 is the latest."""
 
     start: str = ""
     end: str = ""
@@ -102,14 +104,14 @@ class Condition(Struct, gc=False, rename="pascal"):
     expected_version: int = 0
 
     def holds(self, pair: Pair | None) -> bool:
-        """Whether the key, which None says is absent, is as expected."""
+        """Return whether the key is as expected. None stands for an absent key."""
         if self.expected_version > 0:
             return pair is not None and pair.version == self.expected_version
         return (0 if pair is None else pair.mod_revision) == self.expected_revision
 
 
 class Step(Struct, gc=False, rename="pascal"):
-    """An operation of a transaction. `type` says which of the others counts."""
+    """An operation of a transaction. `type` says which of the other fields applies."""
 
     type: str
     range: Range | None = None
@@ -126,15 +128,21 @@ class Txn(Struct, gc=False, rename="pascal"):
     operations_on_failure: list[Step] | None = None
 
     def steps(self) -> Iterator[Step]:
-        """The operations of both branches, with those of nested transactions."""
+        """Yield the operations of both branches, including those of nested transactions."""
         for step in (*(self.operations_on_success or ()), *(self.operations_on_failure or ())):
-            yield from (step,) if step.txn is None else step.txn.steps()
+            if step.txn is None:
+                yield step
+            else:
+                yield from step.txn.steps()
 
-    def executed(self, answer: TxnAnswer) -> Iterator[tuple[Step, Result]]:
-        """The operations that an answer has results of, with those of nested transactions."""
-        steps = self.operations_on_failure if answer.failure else self.operations_on_success
-        for step, result in zip(steps or (), answer.results or (), strict=False):
-            yield from step.txn.executed(result.txn) if step.txn and result.txn else ((step, result),)
+    def executed(self, response: TxnAnswer) -> Iterator[tuple[Step, Result]]:
+        """Yield the operations of the branch that was taken with their results, including those of nested transactions."""
+        steps = self.operations_on_failure if response.failure else self.operations_on_success
+        for step, result in zip(steps or (), response.results or (), strict=False):
+            if step.txn and result.txn:
+                yield from step.txn.executed(result.txn)
+            else:
+                yield step, result
 
 
 class Lease(Struct, gc=False, rename="pascal"):
@@ -151,7 +159,7 @@ class Compact(Struct, gc=False, rename="pascal"):
 
 
 class Request(Struct, gc=False, rename="camel"):
-    """A request. `type` says which of the others counts."""
+    """A request. `type` says which of the other fields applies."""
 
     type: str = field(name="Type")
     range: Range | None = field(name="Range", default=None)
@@ -161,11 +169,11 @@ class Request(Struct, gc=False, rename="camel"):
     compact: Compact | None = field(name="Compact", default=None)
 
 
-# ---- answers
+# ---- responses
 
 
 class Result(Struct, gc=False, rename={"pairs": "KVs", "count": "Count", "deleted": "Deleted"}):
-    """The result of a read, or of an operation of a transaction. Those before a change are `previous`."""
+    """The result of a read, or of an operation of a transaction. `previous` has the pairs from before a change."""
 
     pairs: list[Pair] | None = None
     count: int = 0
@@ -181,14 +189,14 @@ class Page(Result):
 
 
 class TxnAnswer(Struct, gc=False, rename="pascal"):
-    """The answer to a transaction."""
+    """The response to a transaction."""
 
     failure: bool = False
     results: list[Result] | None = None
 
 
 class Answer(Struct, gc=False, rename="pascal"):
-    """An answer. With an `error` the outcome is unknown; a `client_error` is a definite one."""
+    """The response to a request. After an `error` the outcome is unknown, while a `client_error` is a definite rejection."""
 
     txn: TxnAnswer | None = None
     range: Result | None = None
@@ -200,7 +208,7 @@ class Answer(Struct, gc=False, rename="pascal"):
 class Operation(
     Struct, gc=False, rename={"client": "ClientId", "request": "Input", "call": "Call", "answer": "Output", "end": "Return"}
 ):
-    """A request of a client, with its answer, and the times of both in nanoseconds."""
+    """A request of a client with its response, and the times of both in nanoseconds."""
 
     request: Request
     call: int
@@ -209,12 +217,12 @@ class Operation(
     client: int = 0
 
     def reads(self) -> Iterator[tuple[Range, Result]]:
-        """The reads with their results, also those within a transaction."""
+        """Yield the reads with their results, including those within a transaction."""
         request = self.request
-        answer = self.answer
-        if request.range is not None and answer.range is not None:
-            yield request.range, answer.range
-        elif request.txn is not None and answer.txn is not None:
-            yield from (
-                (step.range, result) for step, result in request.txn.executed(answer.txn) if step.range and step.type == RANGE
-            )
+        response = self.answer
+        if request.range is not None and response.range is not None:
+            yield request.range, response.range
+        elif request.txn is not None and response.txn is not None:
+            for step, result in request.txn.executed(response.txn):
+                if step.range and step.type == RANGE:
+                    yield step.range, result

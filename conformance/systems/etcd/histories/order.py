@@ -1,8 +1,12 @@
-"""Finds a legal order of etcd's operations by their revisions.
+"""Finds a linearization of etcd's operations, guided by their revisions.
 
-The answer to each request has the store's revision, so the order is known: a write made its revision, a read came after it.
-Revisions that no answered write made belong to requests without an answer. Watches, the log and reads show what they did; where
-nothing does, one request after the other is tried.
+Checking linearizability usually takes an exponential search. But each response of etcd has the store's revision, which fixes
+the order: a write has created its revision, and a read comes after that write. So the operations are sorted, and replayed on a
+sequential model (store.py).
+
+Only the gaps need a search. A revision without an acknowledged write was created by a request without a response, by the expiry
+of a lease, or by an unrecorded client. Watches, the log and reads are *evidence* of what it has changed. Where several
+candidates fit, they are tried by backtracking. linearizable.py is the caller.
 """
 
 from __future__ import annotations
@@ -33,22 +37,22 @@ from kubeproof.conformance.systems.etcd.histories.store import Changes, Store, W
 
 OPERATIONS_BETWEEN_LIMITS = 1024
 MOST_CHOICES = 200
-"""Choices that are kept to return to. Those that led astray are recent."""
+"""The number of choice points that are kept for backtracking. A wrong choice is usually a recent one."""
 MOST_RETURNS = 2_000
 
 Evidence = Mapping[int, Mapping[str, Value | None]]
 """What is known of revisions: the value that each key got, or None where it was deleted."""
 
 SERVER = -1
-"""The client that ends leases whose time is over."""
+"""The client to which the expiry of a lease is attributed."""
 MANY_REVISIONS = 1_000
-"""So many revisions that nothing is known of are taken at once in a store that others use."""
+"""In a shared store, a gap of more unknown revisions than this is skipped in one step."""
 
 
 class Begin(NamedTuple):
-    """The store when a recording begins, without any of the recorded keys. Where it `is_shared`, others write other keys.
+    """The store at the start of a history, which has none of the recorded keys yet.
 
-    `expiring` are the leases that may end by themselves.
+    If it `is_shared`, unrecorded clients write other keys. `expiring` are the leases that may expire.
     """
 
     revision: int = 1
@@ -57,7 +61,10 @@ class Begin(NamedTuple):
 
 
 class Taken(NamedTuple):
-    """An operation in the order, with what it changed. `place` is twice its revision, and one more if that is nothing."""
+    """An operation in the linearization, with its changes.
+
+    `place` is its sort key: twice its revision, plus 1 if it changes nothing. So `place // 2` is the revision.
+    """
 
     place: int
     call: int
@@ -66,9 +73,10 @@ class Taken(NamedTuple):
 
 
 class Conflict(Exception):
-    """An answer that is wrong at its place. An operation or the change at a revision excludes it, if one alone does.
+    """The response of an operation is wrong at its position in the order.
 
-    `core` and `prefix` explain it, as far as that is known already.
+    If a single cause excludes it, that is the `other` operation or the change at `revision`. `core` and `prefix` are its
+    explanation (explain.py), if that is known already.
     """
 
     def __init__(
@@ -95,44 +103,44 @@ class Undecided(Exception):
 def order_of(
     operations: Sequence[Operation], unknown: Sequence[Operation], evidence: Evidence, begin: Begin, limits: Limits
 ) -> list[Taken]:
-    """Order the answered operations, with those of unknown outcome that have made a revision.
+    """Order the operations that have a response, together with those of `unknown` outcome that have created a revision.
 
-    Raises Conflict if the answers, together with the evidence, allow no order; Undecided, and LimitReached.
+    Raises Conflict if the responses and the evidence allow no order, and Undecided or LimitReached if the search ends early.
     """
-    store = Store(begin.revision, leases=[each.request.lease_grant.lease_id for each in unknown if each.request.lease_grant])
+    store = Store(begin.revision, leases=[op.request.lease_grant.lease_id for op in unknown if op.request.lease_grant])
     search = _Search(store.copy(), operations, unknown, evidence, begin=begin)
-    first: Conflict | None = None
+    first_conflict: Conflict | None = None
     for number in count():
         if search.at == len(operations):
             break
         try:
             search.take()
         except Conflict as conflict:
-            first = first or conflict
-            search.go_back(first)
+            first_conflict = first_conflict or conflict
+            search.go_back(first_conflict)
         if number % OPERATIONS_BETWEEN_LIMITS == 0:
             limits.check()
-    taken = sorted(search.taken, key=lambda each: each[:2])  # leases without keys are among the reads
+    taken = sorted(search.taken, key=lambda entry: entry[:2])  # leases without keys are among the reads
     confirm(taken, store)
     return taken
 
 
 def confirm(taken: Iterable[Taken], store: Store) -> None:
-    """Repeat an order from the beginning. Raises Conflict if it is wrong."""
-    for each in taken:
-        operation = each.operation
-        answer = None if operation.end == NEVER else operation.answer
+    """Replay an order from the start, independently of the search. Raises Conflict if it is wrong."""
+    for entry in taken:
+        operation = entry.operation
+        response = None if operation.end == NEVER else operation.answer
         try:
-            store.commit(operation.request, store.changes(operation.request, answer))
+            store.commit(operation.request, store.changes(operation.request, response))
         except Wrong as wrong:
             raise Conflict(str(wrong), operation, revision=wrong.revision) from None
-        if answer is not None and answer.revision != store.revision:
-            raise Conflict(f"it returns revision {answer.revision}, but the store is at {store.revision}", operation)
-    check_time([each.operation for each in taken])
+        if response is not None and response.revision != store.revision:
+            raise Conflict(f"it returns revision {response.revision}, but the store is at {store.revision}", operation)
+    check_time([entry.operation for entry in taken])
 
 
 class _Choice(NamedTuple):
-    """The state before a revision that several requests may have made: the other ones, and all that is undone with it."""
+    """A choice point: the state of the search before a revision, and the `others` that may have created it instead."""
 
     at: int
     taken: int
@@ -141,7 +149,7 @@ class _Choice(NamedTuple):
 
 
 class _Search:
-    """The store after the operations before `at`."""
+    """The backtracking search. `taken` is the order so far, and `at` the index of the next operation with a response."""
 
     def __init__(
         self,
@@ -156,18 +164,22 @@ class _Search:
         self._begin = begin
         self.taken: list[Taken] = []
         self._store = store
-        places = sorted((each.answer.revision, rank(each), each.call, at) for at, each in enumerate(operations))
-        self._ordered = [operations[at] for *_, at in places]
-        self._ranks = [kind for _, kind, _, _ in places]
-        self._latest_calls = [*accumulate((each.end for each in reversed(self._ordered)), min)][::-1]
-        """Until when a request without an answer was called that precedes an operation: before all later ones had ended."""
+        sort_keys = sorted((op.answer.revision, rank(op), op.call, index) for index, op in enumerate(operations))
+        self._ordered = [operations[index] for *_, index in sort_keys]
+        self._ranks = [kind for _, kind, _, _ in sort_keys]
+        self._latest_calls = [*accumulate((op.end for op in reversed(self._ordered)), min)][::-1]
+        """For each operation, the latest time at which a request before it can have been called: the earliest end from there
+        on.
+        """
         self._evidence = evidence
         self._unknown = unknown
         self._by_key: defaultdict[str, list[Operation]] = defaultdict(list)
-        self._of_any_key = [each for each in unknown if each.request.lease_revoke or _deletes_range(each.request.txn)]
-        """Those that may change keys which they do not name."""
+        self._of_any_key = [op for op in unknown if op.request.lease_revoke or _deletes_range(op.request.txn)]
+        """The requests without a response that may change keys which they do not name."""
         for operation in unknown:
-            for key in () if _deletes_range(operation.request.txn) else changed_keys(operation):
+            if _deletes_range(operation.request.txn):
+                continue
+            for key in changed_keys(operation):
                 self._by_key[key].append(operation)
         self._used: set[int] = set()
         self._choices: list[_Choice] = []
@@ -175,11 +187,12 @@ class _Search:
         self._returns = 0
 
     def take(self) -> None:
-        """Take the next operation, or one without an answer that has made a revision before. Raises Conflict."""
+        """Append the next operation to the order, or first fill a gap in the revisions before it. Raises Conflict."""
         operation = self._ordered[self.at]
         revision = operation.answer.revision
         kind = self._ranks[self.at]
-        if self._store.revision < revision - (kind != READS):
+        revision_before = revision if kind == READS else revision - 1
+        if self._store.revision < revision_before:
             self._choose(self._candidates())
             return
         try:
@@ -189,7 +202,8 @@ class _Search:
         if kind == MAY_WRITE and self._store.revision < revision:
             self._choose(chain(self._ended_leases(revision), self._candidates()))
             return
-        if self._store.revision + bool(changes) != revision:
+        revision_after = self._store.revision + 1 if changes else self._store.revision
+        if revision_after != revision:
             raise Conflict(f"it has made revision {revision}, which another request has made", operation)
         if self._choices and changes and not _has(changes, self._evidence.get(revision, {})):
             raise Conflict("watches deliver other changes", operation, revision=revision)  # an earlier guess was wrong
@@ -203,11 +217,12 @@ class _Search:
         if not self._choices or self._returns > MOST_RETURNS:
             raise Undecided(f"too many requests without a response may have made some revisions; {first}")
         self.at, taken, self._store, others = self._choices.pop()
-        self._used.difference_update(id(each.operation) for each in self.taken[taken:])
+        self._used.difference_update(id(entry.operation) for entry in self.taken[taken:])
         del self.taken[taken:]
         self._choose(others)
 
     def _choose(self, candidates: Iterator[tuple[Operation, Changes]]) -> None:
+        """Commit the first candidate, and save a choice point if there are more."""
         chosen = next(candidates, None)
         other = next(candidates, None)
         if chosen is None:
@@ -221,7 +236,7 @@ class _Search:
         self._commit(*chosen)
 
     def _ended_leases(self, revision: int) -> Iterator[tuple[Operation, Changes]]:
-        """The ends of leases that show a revision and may have made it."""
+        """Yield the revocations of leases that return this revision and may have created it. Each is moved to the front."""
         for at in range(self.at, len(self._ordered)):
             operation = self._ordered[at]
             if self._ranks[at] != MAY_WRITE or operation.answer.revision != revision:
@@ -233,17 +248,21 @@ class _Search:
                 yield operation, changes
 
     def _candidates(self) -> Iterator[tuple[Operation, Changes]]:
-        """The requests without an answer that can have made the next revision, with what they changed."""
+        """Yield the requests without a response that can have created the next revision, with their changes."""
         revision = self._store.revision + 1
         wanted = self._wanted(revision)
         latest_call = self._latest_calls[self.at]
         if self._begin.is_shared and not wanted:
             yield self._writes_of_others(), {}
-        for lease in self._begin.expiring if not any(wanted.values()) else ():
-            end = Operation(Request("leaseRevoke", lease_revoke=Lease(lease)), 0, Answer(), NEVER, SERVER)
-            if (changes := self._store.changes(end.request, None)) and changes.keys() >= wanted.keys():
-                yield end, changes
-        for operation in self._unknown if not wanted else chain(self._by_key[next(iter(wanted))], self._of_any_key):
+        if not any(wanted.values()):  # An expiry only deletes keys.
+            for lease in self._begin.expiring:
+                expiry = Operation(Request("leaseRevoke", lease_revoke=Lease(lease)), 0, Answer(), NEVER, SERVER)
+                if (changes := self._store.changes(expiry.request, None)) and changes.keys() >= wanted.keys():
+                    yield expiry, changes
+        operations: Iterable[Operation] = self._unknown
+        if wanted:
+            operations = chain(self._by_key[next(iter(wanted))], self._of_any_key)
+        for operation in operations:
             if id(operation) not in self._used and operation.call <= latest_call:
                 try:
                     changes = self._store.changes(operation.request, None)
@@ -253,15 +272,15 @@ class _Search:
                     yield operation, changes
 
     def _wanted(self, revision: int) -> Mapping[str, Value | None]:
-        """What is known of a revision: its request has changed these keys, and maybe others."""
+        """Return the known changes of a revision. It may have changed further keys."""
         return self._evidence.get(revision) or self._shown.get(revision, {})
 
     def _writes_of_others(self) -> Operation:
-        """Writes of other keys, of which the recording shows nothing: one, or all until something is known if these are many."""
+        """Return a stand-in for one write of an unrecorded client or, in a long gap, for all up to the next evidence."""
         first = self._store.revision + 1
         last = self._ordered[self.at].answer.revision - 1
         if last - first > MANY_REVISIONS:
-            last = min((each - 1 for each in chain(self._evidence, self._shown) if first < each <= last), default=last)
+            last = min((known - 1 for known in chain(self._evidence, self._shown) if first < known <= last), default=last)
         else:
             last = first
         return Operation(Request(OTHERS, compact=Compact(last)), 0, Answer(), NEVER)
@@ -272,7 +291,10 @@ class _Search:
 
     def _commit(self, operation: Operation, changes: Changes) -> None:
         self._store.commit(operation.request, changes)
-        self.taken.append(Taken(2 * self._store.revision + (not changes), operation.call, operation, changes))
+        position = 2 * self._store.revision
+        if not changes:
+            position += 1
+        self.taken.append(Taken(position, operation.call, operation, changes))
         if operation is self._ordered[self.at]:
             self.at += 1
         else:
@@ -280,21 +302,25 @@ class _Search:
 
 
 def shown_by_reads(operations: Iterable[Operation]) -> Evidence:
-    """What reads of the newest state show of revisions. Those of the past are judged by themselves."""
+    """Return the changes that reads of the latest state reveal. Reads of past revisions are checked separately."""
     found: defaultdict[int, dict[str, Value | None]] = defaultdict(dict)
     for operation in operations:
         for wanted, result in operation.reads():
-            for pair in () if wanted.revision else result.pairs or ():
+            if wanted.revision:
+                continue
+            for pair in result.pairs or ():
                 if pair.value != NO_VALUE:  # else only keys may have been read
                     found[pair.mod_revision][pair.key] = pair.value
     return found
 
 
 def _has(changes: Changes, wanted: Mapping[str, Value | None]) -> bool:
-    """Whether what is known is among the changes."""
+    """Return whether the changes include all that are known to have happened."""
     for key, value in wanted.items():
         pair = changes.get(key)
-        if key not in changes or (pair is None) != (value is None) or (pair and value and not pair.value.is_same(value)):
+        if key not in changes or (pair is None) != (value is None):
+            return False
+        if pair and value and not pair.value.is_same(value):
             return False
     return True
 
@@ -304,16 +330,18 @@ def check_time(ordered: Iterable[Operation]) -> None:
     latest: Operation | None = None
     for operation in ordered:
         if latest is not None and operation.end < latest.call:
-            shown = operation.answer.revision
-            reason = f"it returns revision {latest.answer.revision}, although an earlier operation had returned {shown}"
+            returned = operation.answer.revision
+            reason = f"it returns revision {latest.answer.revision}, although an earlier operation had returned {returned}"
             raise Conflict(reason, latest, operation)
         if latest is None or operation.call > latest.call:
             latest = operation
 
 
 def changed_keys(operation: Operation) -> Iterator[str]:
-    """The keys that a transaction may change."""
-    for step in operation.request.txn.steps() if operation.request.txn else ():
+    """Yield the keys that a transaction may change."""
+    if not operation.request.txn:
+        return
+    for step in operation.request.txn.steps():
         if step.put is not None and step.type == PUT:
             yield step.put.key
         elif step.delete is not None and step.type == DELETE:
@@ -325,23 +353,26 @@ def _deletes_range(txn: Txn | None) -> bool:
 
 
 def by_revision(operations: Iterable[Operation]) -> list[Operation]:
-    """Answered operations in the order of their revisions. Those that wrote come before those that only show a revision."""
-    return sorted(operations, key=lambda each: (each.answer.revision, rank(each), each.call))
+    """Sort operations by the revisions in their responses. At each revision, the write comes before the reads."""
+    return sorted(operations, key=lambda operation: (operation.answer.revision, rank(operation), operation.call))
 
 
 WRITES, MAY_WRITE, READS = range(3)
 
 
 def rank(operation: Operation) -> int:
-    """The place of an answered operation among those with its revision. Only the store can tell whether a lease had keys."""
+    """Return the position of an operation among those with the same revision.
+
+    Revoking a lease is a write only if the lease had keys, which the response does not tell.
+    """
     if operation.request.txn is None or operation.answer.txn is None:
         return READS if operation.request.lease_revoke is None else MAY_WRITE
     return WRITES if _has_written(operation.request.txn, operation.answer.txn) else READS
 
 
-def _has_written(txn: Txn, answer: TxnAnswer) -> bool:
-    steps = txn.operations_on_failure if answer.failure else txn.operations_on_success
-    for step, result in zip(steps or (), answer.results or (), strict=False):
+def _has_written(txn: Txn, response: TxnAnswer) -> bool:
+    steps = txn.operations_on_failure if response.failure else txn.operations_on_success
+    for step, result in zip(steps or (), response.results or (), strict=False):
         if step.type == PUT or result.deleted or (step.txn and result.txn and _has_written(step.txn, result.txn)):
             return True
     return False

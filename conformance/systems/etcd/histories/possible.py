@@ -1,7 +1,10 @@
-"""Proves that answers of etcd contradict each other, whatever the requests without an answer have done.
+"""Proves that a history of etcd is not linearizable, without trying all outcomes of the requests that have no response.
 
-For each key, all pairs are kept that it may have. A revision that no answered request made may have had any effect that a request
-without an answer can have, as often as one likes. This allows more than can happen, so a contradiction is certain.
+It replays the history on an over-approximation of the store, which has for each key the set of all states that it may be in. A
+revision without an acknowledged write may have had any effect of any such request, any number of times. Each response then
+removes the states that it excludes. This allows more than can really happen, so an empty set is a certain violation.
+
+linearizable.py calls it when its search fails, and explain.py to minimize a violation.
 """
 
 from __future__ import annotations
@@ -47,7 +50,7 @@ Possible = set[Pair | None]
 
 
 def contradiction(answered: Sequence[Operation], unknown: Sequence[Operation], limits: Limits) -> Conflict | None:
-    """A contradiction between the answers, if there is a certain one."""
+    """Return a contradiction between the responses, if there is a certain one."""
     ordered = by_revision(answered)
     try:
         check_all(PossibleStore(unknown), ordered, limits)
@@ -57,9 +60,9 @@ def contradiction(answered: Sequence[Operation], unknown: Sequence[Operation], l
 
 
 def check_all(store: PossibleStore, ordered: Sequence[Operation], limits: Limits) -> None:
-    """Raise Conflict if the answers contradict each other. They are in the order of their revisions."""
-    check_time([each for each in ordered if rank(each) != MAY_WRITE])
-    latest_calls = [*accumulate((each.end for each in reversed(ordered)), min)]
+    """Raise Conflict if the responses contradict each other. They must be sorted by revision."""
+    check_time([op for op in ordered if rank(op) != MAY_WRITE])
+    latest_calls = [*accumulate((op.end for op in reversed(ordered)), min)]
     for number, operation in enumerate(ordered, 1):
         if number % OPERATIONS_BETWEEN_LIMITS == 0:
             limits.check()
@@ -68,21 +71,22 @@ def check_all(store: PossibleStore, ordered: Sequence[Operation], limits: Limits
         kind = rank(operation)
         if kind == WRITES and revision == store.revision:
             before = ordered[max(0, number - 2) : number - 1]
-            other = next((each for each in before if each.answer.revision == revision), None)
+            other = next((op for op in before if op.answer.revision == revision), None)
             raise Conflict(f"it has made revision {revision}, which another request has made", operation, other)
-        store.skip_to(revision - (kind != READS), latest_call, operation)
+        revision_before = revision if kind == READS else revision - 1
+        store.skip_to(revision_before, latest_call, operation)
         if kind == MAY_WRITE and revision > store.revision:
             store.change(revision, latest_call)  # by the end of the lease, or by another request
         store.take(operation, revision)
 
 
 def no_request(revision: int, following: Operation) -> Conflict:
-    """The conflict of an operation with a revision before it."""
+    """Return the conflict of an operation that follows a revision which no request can have created."""
     return Conflict(f"no request can have made revision {revision}, which precedes it", following)
 
 
 class _Effect(NamedTuple):
-    """What a request without an answer may do to a key: write a value, or delete it."""
+    """What a request without a response may do to a key: write a value, or delete it."""
 
     call: int
     key: str
@@ -96,14 +100,15 @@ class PossibleStore:
     def __init__(self, unknown: Sequence[Operation]) -> None:
         self.revision = 1
         self.pairs: defaultdict[str, Possible] = defaultdict(lambda: {None})
-        self._calls = sorted(each.call for each in unknown)
+        self._calls = sorted(op.call for op in unknown)
         self._effects: defaultdict[str, list[_Effect]] = defaultdict(list)
-        for effect in (effect for each in unknown for effect in _effects(each)):
-            self._effects[effect.key].append(effect)
-        self._ends = [(each.call, each.request.lease_revoke.lease_id) for each in unknown if each.request.lease_revoke]
+        for operation in unknown:
+            for effect in _effects(operation):
+                self._effects[effect.key].append(effect)
+        self._ends = [(op.call, op.request.lease_revoke.lease_id) for op in unknown if op.request.lease_revoke]
 
     def skip_to(self, revision: int, latest_call: int, following: Operation) -> None:
-        """Take revisions that requests without an answer have made, which were called until `latest_call`."""
+        """Advance to a revision by requests without a response that were called no later than `latest_call`."""
         usable = bisect_right(self._calls, latest_call)
         if revision - self.revision > usable:
             raise no_request(self.revision + 1, following)
@@ -111,7 +116,7 @@ class PossibleStore:
             self.change(self.revision + 1, latest_call)
 
     def change(self, revision: int, latest_call: int) -> None:
-        """Take one such revision."""
+        """Advance by one such revision, and add all states that it may have produced."""
         self.revision = revision
         for key, effects in self._effects.items():
             before = self.pairs[key]
@@ -129,37 +134,39 @@ class PossibleStore:
                         pairs.add(None)
 
     def take(self, operation: Operation, revision: int) -> None:
-        """Take an answered operation. Raises Conflict."""
+        """Apply an operation that has a response. Raises Conflict."""
         self.revision = revision
         request = operation.request
-        answer = operation.answer
+        response = operation.answer
         if request.lease_revoke is not None:
             lease = request.lease_revoke.lease_id
             for key, pairs in self.pairs.items():
                 self.pairs[key] = {None if pair is not None and pair.lease == lease else pair for pair in pairs}
-        elif request.txn is not None and answer.txn is not None:
-            self._compare(operation, request.txn, answer.txn)
-            self._run(operation, request.txn, answer.txn)
-        elif request.range is not None and answer.range is not None and not request.range.revision:
-            self.read(operation, request.range, answer.range)
+        elif request.txn is not None and response.txn is not None:
+            self._compare(operation, request.txn, response.txn)
+            self._run(operation, request.txn, response.txn)
+        elif request.range is not None and response.range is not None and not request.range.revision:
+            self.read(operation, request.range, response.range)
 
     def may_hold(self, condition: Condition, expected: bool, pair: Pair | None) -> bool:
-        """Whether a condition may hold of a pair, or may not."""
+        """Return whether a condition may have the `expected` result for a pair."""
         return condition.holds(pair) == expected
 
     def difference(self, pair: Pair | None, shown: Pair | None, *, keys_only: bool) -> str:
-        """Why an answer may not show a pair like this; empty if it may."""
+        """Return why a response cannot contain `shown` if the store has `pair`, or an empty string if it can."""
         return difference(pair, shown, keys_only=keys_only)
 
-    def _compare(self, operation: Operation, txn: Txn, answer: TxnAnswer) -> None:
+    def _compare(self, operation: Operation, txn: Txn, response: TxnAnswer) -> None:
         conditions = txn.conditions or ()
-        for condition in conditions if not answer.failure or len(conditions) == 1 else ():
-            wrong = _say(f"the condition on {condition.key} {'holds' if answer.failure else 'does not hold'}")
-            self.keep(operation, condition.key, partial(self.may_hold, condition, not answer.failure), wrong)
+        if response.failure and len(conditions) != 1:
+            return  # The response does not tell which condition has failed.
+        for condition in conditions:
+            reason = _say(f"the condition on {condition.key} {'holds' if response.failure else 'does not hold'}")
+            self.keep(operation, condition.key, partial(self.may_hold, condition, not response.failure), reason)
 
-    def _run(self, operation: Operation, txn: Txn, answer: TxnAnswer) -> None:
-        steps = (txn.operations_on_failure if answer.failure else txn.operations_on_success) or ()
-        for step, result in zip(steps, answer.results or (), strict=False):
+    def _run(self, operation: Operation, txn: Txn, response: TxnAnswer) -> None:
+        steps = (txn.operations_on_failure if response.failure else txn.operations_on_success) or ()
+        for step, result in zip(steps, response.results or (), strict=False):
             if step.put is not None and step.type == PUT:
                 self._put(step.put)
             elif step.delete is not None and step.type == DELETE:
@@ -184,26 +191,26 @@ class PossibleStore:
             self.pairs[key] = {None}
 
     def read(self, operation: Operation, wanted: Range, result: Result) -> None:
-        """Keep what the answer shows. With a limit, that says nothing of the keys after the last one."""
+        """Keep the states that agree with a read. One that hits its limit says nothing about the keys after its last."""
         if wanted.arranged is not None or wanted.count_only:
             return
-        shown = {pair.key: pair for pair in result.pairs or ()}
-        last = max(shown, default="") if wanted.limit and len(shown) >= wanted.limit else None
-        for key in sorted({*self._selected(wanted.start, wanted.end), *shown}):
+        returned = {pair.key: pair for pair in result.pairs or ()}
+        last = max(returned, default="") if wanted.limit and len(returned) >= wanted.limit else None
+        for key in sorted({*self._selected(wanted.start, wanted.end), *returned}):
             if last is None or key <= last:
-                wrong = partial(self.difference, shown=shown.get(key), keys_only=wanted.keys_only)
-                self.keep(operation, key, partial(_is_empty, wrong), wrong)
+                reason = partial(self.difference, shown=returned.get(key), keys_only=wanted.keys_only)
+                self.keep(operation, key, partial(_is_empty, reason), reason)
 
     def _selected(self, start: str, end: str) -> list[str]:
         return [key for key in self.pairs if start <= key and (key < end or end == ALL)] if end else [start]
 
     def keep(self, operation: Operation, key: str, is_right: Callable[[Pair | None], bool], wrong: Reason) -> None:
-        """Drop the pairs that an answer excludes. Raises Conflict, with the reason for the newest, if none is left."""
+        """Drop the pairs that a response excludes. If none is left, raise Conflict with the reason for the latest."""
         pairs = self.pairs[key]
         kept = {pair for pair in pairs if is_right(pair)}
         if not kept:
-            newest = max(pairs, key=lambda pair: 0 if pair is None else pair.mod_revision)
-            raise Conflict(wrong(newest), operation, revision=newest.mod_revision if newest else 0)
+            latest = max(pairs, key=lambda pair: 0 if pair is None else pair.mod_revision)
+            raise Conflict(wrong(latest), operation, revision=latest.mod_revision if latest else 0)
         self.pairs[key] = kept
 
 

@@ -1,4 +1,9 @@
-"""What etcd promises of revisions and of reads that need not be the newest, a function for each promise."""
+"""Checks of etcd's guarantees about revisions and stale reads, and the table of all guarantees besides linearizability.
+
+Each guarantee is a function whose name is the id of the property in results. It gets the client history and what is `Known`
+about the store, above all its state at every revision (timeline.py), and yields the responses that violate it. judge.py runs
+all of `PROMISES`, which includes those of watches.py, expiry.py and causality.py.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,7 @@ Promise = Callable[[Recording, Known], Iterator[Broken]]
 
 
 def serializable_revision(recording: Recording, known: Known) -> Iterator[Broken]:
-    """A read at a past revision shows the state of that revision."""
+    """A read at a past revision returns the state of that revision."""
     for operation in recording.operations:
         for wanted, result in operation.reads():
             if wanted.revision:
@@ -36,13 +41,13 @@ def serializable_revision(recording: Recording, known: Known) -> Iterator[Broken
 
 
 def serializable_stale(recording: Recording, known: Known) -> Iterator[Broken]:
-    """A read that may be stale shows a state of the store: of the revision it has asked for, or else of that in its answer."""
+    """A serializable read returns a state of the store: that of the requested revision, or else of the one in its response."""
     for operation in recording.stale_reads:
         revision = operation.answer.revision
         for wanted, result in operation.reads():
             yield from _wrong_state(operation, wanted, result, known.timeline)
         if operation.request.txn and revision <= known.timeline.last and known.timeline.is_certain(revision):
-            try:  # the conditions
+            try:  # This checks the conditions of the transaction.
                 Store(revision, known.timeline.range("", ALL, revision)).changes(operation.request, operation.answer)
             except Wrong as wrong:
                 yield Broken(operation, f"at revision {revision}, {wrong}")
@@ -63,24 +68,24 @@ def _wrong_state(operation: Operation, wanted: Range, result: Result, timeline: 
 
 
 def _compare_known(wanted: Range, result: Result, timeline: Timeline, revision: int) -> None:
-    """Compare the keys that are known whatever has happened at revisions that nothing shows. Raises Wrong."""
-    shown = {each.key: Pair(each.key, each.value, each.mod_revision, NO_VERSION) for each in result.pairs or ()}
-    is_whole = len(shown) == result.count
-    existing = [each.key for each in timeline.range(wanted.start, wanted.end, revision)] if is_whole else ()
-    for key in sorted({*shown, *existing}):
-        if timeline.is_known(key, revision) and (
-            problem := difference(timeline.pair(key, revision), shown.get(key), keys_only=wanted.keys_only)
-        ):
+    """Compare only the keys whose state does not depend on revisions that no client has observed. Raises Wrong."""
+    returned = {pair.key: Pair(pair.key, pair.value, pair.mod_revision, NO_VERSION) for pair in result.pairs or ()}
+    is_whole = len(returned) == result.count
+    existing = [pair.key for pair in timeline.range(wanted.start, wanted.end, revision)] if is_whole else ()
+    for key in sorted({*returned, *existing}):
+        if not timeline.is_known(key, revision):
+            continue
+        if problem := difference(timeline.pair(key, revision), returned.get(key), keys_only=wanted.keys_only):
             raise Wrong(problem)
 
 
 def revision_monotone(recording: Recording, _: Known) -> Iterator[Broken]:
-    """No answer has a lower revision than one that had returned before the call."""
-    answered = [each for each in recording.operations if each.end != NEVER and each.answer.revision > 0]
-    returned = iter(sorted(answered, key=lambda each: each.end))
+    """No response has a lower revision than one that had returned before the call."""
+    answered = [op for op in recording.operations if op.end != NEVER and op.answer.revision > 0]
+    returned = iter(sorted(answered, key=lambda op: op.end))
     next_returned = next(returned, None)
     highest = 0
-    for operation in sorted(answered, key=lambda each: each.call):
+    for operation in sorted(answered, key=lambda op: op.call):
         while next_returned is not None and next_returned.end < operation.call:
             highest = max(highest, next_returned.answer.revision)
             next_returned = next(returned, None)
@@ -100,11 +105,11 @@ def header_revision(recording: Recording, _: Known) -> Iterator[Broken]:
 
 
 def no_revision_reuse(recording: Recording, _: Known) -> Iterator[Broken]:
-    """No two watches show different changes of a key at one revision."""
-    seen: dict[tuple[int, str], Event] = {}
+    """No two watches deliver different changes of a key at one revision."""
+    first_events: dict[tuple[int, str], Event] = {}
     for response in chain(recording.shown, *[watch.responses or () for watch in recording.watches]):
         for event in response.events or ():
-            first = seen.setdefault((event.revision, event.key), event)
+            first = first_events.setdefault((event.revision, event.key), event)
             if first is event:
                 continue
             has_other_fields = isinstance(first, FullEvent) and isinstance(event, FullEvent) and first.pair != event.pair
@@ -113,22 +118,22 @@ def no_revision_reuse(recording: Recording, _: Known) -> Iterator[Broken]:
 
 
 def watch_alive(recording: Recording, known: Known) -> Iterator[Broken]:
-    """An open watch shows each change within some seconds."""
+    """An open watch delivers each change within some seconds."""
     for watch in recording.awaited:
-        shown = max((each.revision for each in watch.responses or ()), default=watch.first - 1)
-        for revision, changes in known.timeline.between(shown + 1, recording.settled):
+        delivered = max((response.revision for response in watch.responses or ()), default=watch.first - 1)
+        for revision, changes in known.timeline.between(delivered + 1, recording.settled):
             if missed := [key for key, pair in changes.items() if watch.request.wants(key, pair)]:
                 yield Broken(
                     watch,
-                    f"the watch has delivered nothing since revision {shown}: {missed[0]} was changed at revision {revision}",
+                    f"the watch has delivered nothing since revision {delivered}: {missed[0]} was changed at revision {revision}",
                 )
                 break
 
 
-def _of_watches(promise: WatchPromise, recording: Recording, known: Known) -> Iterator[Broken]:
+def _of_watches(guarantee: WatchPromise, recording: Recording, known: Known) -> Iterator[Broken]:
     for watch in recording.watches:
         if watch.responses:
-            yield from promise(watch, known)
+            yield from guarantee(watch, known)
 
 
 OTHER_PROMISES: tuple[Promise, ...] = (
@@ -147,4 +152,4 @@ PROMISES: dict[str, Promise] = {
     **{promise.__name__: partial(_of_watches, promise) for promise in WATCH_PROMISES},
     **{promise.__name__: promise for promise in OTHER_PROMISES},
 }
-"""By the names of properties. The reader of Runs checks two more (`Recording.compared`)."""
+"""All checks by the id of their property. The reader of Runs checks two more itself (`Recording.compared`)."""

@@ -1,4 +1,8 @@
-"""What clients recorded of a store, whatever the format."""
+"""A client history of etcd in the form that all checkers share, whichever file it was read from.
+
+The readers of Runs (run.py), of robustness reports (report.py) and of etcdctl's output (etcdctl.py) each produce a `Recording`,
+and judge.py checks it. The formats differ in what they contain, so most fields are optional.
+"""
 
 from __future__ import annotations
 
@@ -15,34 +19,34 @@ from kubeproof.conformance.systems.etcd.histories.watching import Response, Watc
 
 
 class Recording(NamedTuple):
-    """All operations and watches of all clients. The end of an operation without an answer is NEVER."""
+    """All operations and watches of all clients. The end of an operation without a response is NEVER."""
 
     operations: Sequence[Operation]
     stale_reads: Sequence[Operation]
-    """Reads that any member may have answered from an old state: `serializable` in etcd."""
+    """Serializable reads, which a member may have served from an old state."""
     watches: Sequence[Watch]
     log: Timeline | None
     """The states of the store by its log, if that was recorded."""
     unique_revisions: bool
     """Whether every request changed at most one key."""
     place: Callable[[Operation | Response | Watch], tuple[str, int | None]]
-    """The file and the line of something recorded."""
+    """Returns the file and the line of a recorded item."""
     begin: Begin = Begin()
     renewals: Mapping[int, Sequence[tuple[int, int]]] = {}
     """When each lease was granted or renewed, and until when it lives at least; both in milliseconds."""
     deadlines: Mapping[int, Sequence[Deadline]] = {}
-    """Of the leases that must have expired before the last response."""
+    """The deadlines of the leases that must have expired before the last response."""
     times: Mapping[int, int] = {}
     """The milliseconds of the calls and ends of operations in a Run."""
     compared: Mapping[str, Sequence[Broken]] = {}
-    """The promises that the reader has compared responses with, in fields that operations lack, each with what breaks it."""
+    """The guarantees that the reader has checked itself, as they need fields that operations lack, each with its violations."""
     awaited: Sequence[Watch] = ()
-    """Watches that were open long enough to show all changes up to the revision `settled`."""
+    """Watches that were open long enough to deliver all changes up to the revision `settled`."""
     settled: int = 0
     remark: str = ""
-    """What cannot be judged, for people."""
+    """A note for the user on what cannot be checked."""
     shown: Sequence[Response] = ()
-    """Pairs that reads have shown, as events, where nothing else is known of the reads."""
+    """The pairs that reads have returned, as events, in a format that lacks the requests."""
     received: Callable[[Response], int] = attrgetter("time")
     """When a response arrived, by the clock of the operations; 0 if that was not recorded."""
     headers: Sequence[Response] = ()
@@ -50,6 +54,6 @@ class Recording(NamedTuple):
     compacted: int = NEVER
     """No compaction has gone beyond this revision. Servers may compact by themselves, which only a Run excludes."""
     confirmed: Collection[str] = ()
-    """Of an excerpt: the promises that the whole history is known to keep, and that its part alone would seem to break."""
+    """For an excerpt, the guarantees that hold in the whole history, but that the excerpt alone would seem to violate."""
     lacking: Mapping[str, str] = {}
-    """The promises that cannot be checked in this format, each with what the format lacks."""
+    """The guarantees that cannot be checked in this format, each with what the format lacks."""

@@ -1,4 +1,9 @@
-"""Errors are responses, too: a read or a watch that is rejected for its revision says something about the store."""
+"""Checks that etcd's errors about revisions have a cause (`error_justified`).
+
+A read may be rejected as "compacted", and a watch canceled for that reason, only if a client has compacted the store beyond the
+requested revision. A read may be rejected as "a future revision" only if the store may not have reached it. The reader of Runs
+(run.py) calls this if all clients of the store were recorded.
+"""
 
 from __future__ import annotations
 
@@ -21,35 +26,35 @@ class Cancellation(NamedTuple):
 
 
 def compacted_until(operations: Sequence[Operation], time: int = NEVER) -> int:
-    """The highest revision at which a client may have compacted the store by some time."""
-    sent = (each for each in operations if each.call <= time and not each.answer.client_error)
-    return max((each.request.compact.revision for each in sent if each.request.compact), default=0)
+    """Return the highest revision at which a client may have compacted the store by some time."""
+    sent = (operation for operation in operations if operation.call <= time and not operation.answer.client_error)
+    return max((operation.request.compact.revision for operation in sent if operation.request.compact), default=0)
 
 
 def unjustified(
     rejected: Sequence[Operation], canceled: Sequence[Cancellation], operations: Sequence[Operation]
 ) -> Iterator[Broken]:
-    """The reads that were `rejected` and the watches that were `canceled` without a cause among the operations.
+    """Yield the reads that were `rejected` and the watches that were `canceled` without a cause among the operations.
 
     The error of a read is COMPACTED or FUTURE.
     """
-    compactions = [each for each in operations if each.request.compact]
-    revisions = Revisions.of([each for each in operations if each.end != NEVER and each.answer.revision > 0])
-    for each in rejected:
-        request = each.request
+    compactions = [op for op in operations if op.request.compact]
+    revisions = Revisions.of([op for op in operations if op.end != NEVER and op.answer.revision > 0])
+    for op in rejected:
+        request = op.request
         ranges = [step.range for step in request.txn.steps()] if request.txn else [request.range]
         past = [wanted for wanted in ranges if wanted is not None and wanted.revision]
-        if each.answer.client_error == COMPACTED:
-            compacted = compacted_until(compactions, each.end)
+        if op.answer.client_error == COMPACTED:
+            compacted = compacted_until(compactions, op.end)
             if not any(wanted.revision < compacted for wanted in past):
-                yield Broken(each, "a read is rejected as compacted, but no client had compacted a later revision")
+                yield Broken(op, "a read is rejected as compacted, but no client had compacted a later revision")
         else:
-            reached = revisions.during(each.call, each.end)[0]
+            reached = revisions.during(op.call, op.end)[0]
             if not any(wanted.serializable or wanted.revision > reached for wanted in past):
-                yield Broken(each, f"a read is rejected as one of the future, but the store had reached revision {reached}")
+                yield Broken(op, f"a read is rejected as one of the future, but the store had reached revision {reached}")
     for response, time, start, revision in canceled:
-        possible = (each for each in compactions if each.call <= time and not each.answer.client_error)
-        if revision not in (each.request.compact.revision for each in possible if each.request.compact):
+        possible = (op for op in compactions if op.call <= time and not op.answer.client_error)
+        if revision not in (op.request.compact.revision for op in possible if op.request.compact):
             yield Broken(response, f"a watch is canceled for a compaction at revision {revision}, which no client had made")
         elif start >= revision:
             yield Broken(response, f"a watch from revision {start} on is canceled for a compaction at revision {revision}")

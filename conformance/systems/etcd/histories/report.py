@@ -1,6 +1,10 @@
-"""Reads report folders of etcd's robustness tests: what each client did, and the requests in the order of the log.
+"""Reads a report folder of etcd's robustness tests as a client history, for `kubeproof check`.
 
-A file is a stream of JSON objects, each on one line or on many.
+Each `client-*` folder has the operations and watches of one client. The requests that the cluster has committed are optional:
+they come from `persisted.json`, or from the members' write-ahead logs (wal.py).
+
+Each file is a stream of JSON objects, on one line or on many. It is decoded in one go, and line numbers are computed only when
+an error or a violation needs one.
 """
 
 from __future__ import annotations
@@ -35,8 +39,8 @@ class _Traffic(msgspec.Struct):
 
 
 def files_of(folder: Path, name: str) -> list[Path]:
-    """The files with this name of all clients."""
-    paths = (client / each for client in folder.glob("client-*") for each in (name, f"{name}.gz"))
+    """Return the file with this name of each client, compressed or not."""
+    paths = (client / variant for client in folder.glob("client-*") for variant in (name, f"{name}.gz"))
     return sorted(path for path in paths if path.is_file())
 
 
@@ -48,36 +52,39 @@ def report_files(folder: Path) -> list[Path]:
 
 def read_report(folder: Path, limits: Limits) -> Recording:
     """Read a folder. Raises InvalidInput."""
-    places = _Places()
+    locations = _Places()
 
     def of_clients(name: str, type_: type[Item]) -> list[Item]:
         found: list[Item] = []
         for path in files_of(folder, name):
             objects = read_objects(str(path), type_, limits)
-            places.files[str(path)] = objects
+            locations.files[str(path)] = objects
             found += objects
         return found
 
     saved = _saved_log(folder)
     log = logged_requests(folder, limits) if saved is None else read_objects(str(saved), Request, limits)
-    operations, stale_reads = (of_clients(name, Operation) for name in ("operations.json", "serializable.json"))
+    operations = of_clients("operations.json", Operation)
+    stale_reads = of_clients("serializable.json", Operation)
     watches = of_clients("watch.json", Watch)
     for watch in watches:
         for response, event in events_of(watch):
             if event.type not in (PUT, DELETE):
-                raise InvalidInput(*places(response), f"Events.Type: expected {PUT} or {DELETE}, got {shortened(event.type)!r}")
+                raise InvalidInput(
+                    *locations(response), f"Events.Type: expected {PUT} or {DELETE}, got {shortened(event.type)!r}"
+                )
     return Recording(
-        _judged(operations, places),
-        _judged(stale_reads, places),
+        _judged(operations, locations),
+        _judged(stale_reads, locations),
         watches,
         None if log is None else logged(log),
         has_unique_revisions(folder, limits),
-        places,
+        locations,
     )
 
 
 def has_log(folder: Path) -> bool:
-    """Whether a report has the requests in the order of the log."""
+    """Return whether a report has the committed requests in the order of the log."""
     return bool(_log_files(folder))
 
 
@@ -91,45 +98,46 @@ def _saved_log(folder: Path) -> Path | None:
 
 
 def has_unique_revisions(folder: Path, limits: Limits) -> bool:
-    """Whether every request of the traffic changed at most one key."""
+    """Return whether every request of the traffic changed at most one key."""
     traffic = folder / "traffic.json"
-    return traffic.is_file() and any(each.expect_unique_revision for each in read_objects(str(traffic), _Traffic, limits))
+    return traffic.is_file() and any(entry.expect_unique_revision for entry in read_objects(str(traffic), _Traffic, limits))
 
 
-def _judged(operations: list[Operation], places: _Places) -> list[Operation]:
-    """The operations that say something: not failed reads, nor defragmentations. Others without an answer never end."""
-    found = []
-    for each in operations:
-        if each.answer.error:
-            each.end = NEVER
-        if each.request.type != "defragment" and not (each.answer.error and each.request.range):
-            if not each.answer.error and (problem := _incomplete(each)):
-                raise InvalidInput(*places(each), problem)
-            found.append(each)
-    return found
+def _judged(operations: list[Operation], locations: _Places) -> list[Operation]:
+    """Drop failed reads and defragmentations, which tell nothing. Any other failed operation gets the end NEVER."""
+    checkable = []
+    for operation in operations:
+        if operation.answer.error:
+            operation.end = NEVER
+        if operation.request.type != "defragment" and not (operation.answer.error and operation.request.range):
+            if not operation.answer.error and (problem := _incomplete(operation)):
+                raise InvalidInput(*locations(operation), problem)
+            checkable.append(operation)
+    return checkable
 
 
 def _incomplete(operation: Operation) -> str:
-    """What an answered operation lacks that every recorder writes; empty if nothing."""
+    """Return the error message for a completed operation that lacks what every recorder writes, or an empty string."""
     request = operation.request
-    answer = operation.answer
+    response = operation.answer
     if operation.end < operation.call:
         return f"Return: expected a time from the call at {operation.call} on, got {operation.end}"
-    if request.compact is not None or (request.range is not None and answer.client_error):
+    if request.compact is not None or (request.range is not None and response.client_error):
         return ""
     if request.type == "txn" or request.txn is not None:
-        if request.txn is None or answer.txn is None:
+        if request.txn is None or response.txn is None:
             return "expected Txn in both Input and Output, or an Error"
-        for step in (request.txn.operations_on_failure if answer.txn.failure else request.txn.operations_on_success) or ():
+        executed = request.txn.operations_on_failure if response.txn.failure else request.txn.operations_on_success
+        for step in executed or ():
             if not (step.put or step.delete or step.range or step.txn):
                 return f"Input.Txn: expected the request of each operation, got {shortened(step.type)!r} without"
-    elif (request.type == "range" or request.range is not None) and (request.range is None or answer.range is None):
+    elif (request.type == "range" or request.range is not None) and (request.range is None or response.range is None):
         return "expected Range in both Input and Output, or an Error"
-    return "" if answer.revision > 0 else f"Output.Revision: expected at least 1, got {answer.revision}"
+    return "" if response.revision > 0 else f"Output.Revision: expected at least 1, got {response.revision}"
 
 
 class _Places:
-    """Where the objects of a report are: the file, and the line on which the object with an item begins."""
+    """Maps an item of a report to its file, and to the first line of the JSON object that contains it."""
 
     def __init__(self) -> None:
         self.files: dict[str, Sequence[Any]] = {}
@@ -142,8 +150,11 @@ class _Places:
     def _numbers(self) -> dict[int, tuple[str, int]]:
         found = {}
         for path, objects in self.files.items():
-            for number, each in enumerate(objects):
-                for item in (each.responses or ()) if isinstance(each, Watch) else (each,):
+            for number, item in enumerate(objects):
+                if isinstance(item, Watch):
+                    for response in item.responses or ():
+                        found[id(response)] = path, number
+                else:
                     found[id(item)] = path, number
         return found
 
@@ -153,7 +164,7 @@ class _Places:
 
 
 def read_objects(path: str, type_: type[Item], limits: Limits) -> list[Item]:
-    """The objects of a file."""
+    """Decode all objects of a file. Raises InvalidInput."""
     text = read_text(path, limits)
     try:
         return msgspec.json.Decoder(type_).decode_lines(text) if text.strip() else []
@@ -177,26 +188,26 @@ def _located(path: str, text: bytes, type_: type, error: Exception) -> InvalidIn
 
 
 def numbered(text: str) -> Iterator[tuple[int, str]]:
-    """Each object of a stream, with its first line."""
-    for (line, begin), (_, end) in pairwise(chain(_begins(text), [(0, len(text))])):
-        yield line, text[begin:end]
+    """Yield the first line and the text of each object of a stream."""
+    for (line, start), (_, end) in pairwise(chain(_begins(text), [(0, len(text))])):
+        yield line, text[start:end]
 
 
 def line_of(path: str, number: int) -> int:
-    """The first line of an object of a file. The first object has the number 0."""
+    """Return the first line of an object of a file. The first object has the number 0."""
     return next(islice(_begins(read_text(path).decode()), number, None))[0]
 
 
 def _begins(text: str) -> Iterator[tuple[int, int]]:
-    """The line and the place at which each object of a stream begins."""
+    """Yield the line and the offset at which each object of a stream starts."""
     decode = json.JSONDecoder().raw_decode
-    at = 0
+    offset = 0
     line = 1
-    while begin := _OBJECT.search(text, at):
-        line += text.count("\n", at, begin.start())
-        yield line, begin.start()
-        _, at = decode(text, begin.start())
-        line += text.count("\n", begin.start(), at)
+    while found := _OBJECT.search(text, offset):
+        line += text.count("\n", offset, found.start())
+        yield line, found.start()
+        _, offset = decode(text, found.start())
+        line += text.count("\n", found.start(), offset)
 
 
 _OBJECT = re.compile(r"\S")

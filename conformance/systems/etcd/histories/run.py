@@ -1,4 +1,11 @@
-"""Reads Runs of etcd, which `kubeproof record etcd` writes (docs/recording-etcd.md): what its clients and watchers saw."""
+"""Reads a Run that `kubeproof record etcd` has written (docs/recording-etcd.md) as a client history.
+
+It pairs each `invoke` event with its `return`, and sorts the operations into linearizable ones and serializable reads. Line
+numbers serve as their logical times.
+
+A Run has the full responses of etcd's API, with more than the common form of operations keeps. So some guarantees are checked
+while reading: the responses about leases, errors about revisions, and the headers within transactions.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +34,7 @@ from kubeproof.conformance.systems.store.answers import recorded
 from kubeproof.conformance.systems.store.answers.recorded import Exchange
 
 SILENT_MS = 5_000
-"""The time within which an open watch shows a change."""
+"""The time within which an open watch must deliver a change."""
 OUTCOMES = ("resp", "err", "unknown")
 
 
@@ -37,7 +44,7 @@ def read_run(path: str, blocks: Iterator[bytes]) -> Recording:
     options = run.header.options
     begin = Begin(options["revision"], is_shared=True) if isinstance(options.get("revision"), int) else Begin()
     reader = _Reader(path, begin)
-    with suppress(Incomplete):  # requests without a return have no answer
+    with suppress(Incomplete):  # In a truncated Run, the requests in flight have an unknown outcome.
         for first, events in run.blocks():
             for line, event in enumerate(events, first):
                 if event is not None:
@@ -46,7 +53,7 @@ def read_run(path: str, blocks: Iterator[bytes]) -> Recording:
 
 
 class _Reader:
-    """Collects operations and watches. Their times are lines."""
+    """Collects operations and watches, with line numbers as their times."""
 
     def __init__(self, path: str, begin: Begin) -> None:
         self._path = path
@@ -65,14 +72,14 @@ class _Reader:
         self._calls: dict[str, tuple[int, dict[str, Any]]] = {}
         self._now = 0
         self._revisions: list[tuple[int, int]] = [(0, begin.revision)]
-        """The time of each answer, and its revision."""
+        """The time of each response, and its revision."""
         self._leases = Leases()
         self._deadlines = Deadlines(is_shared=begin.is_shared)
         self._watchers = Watchers(self._note)
         self._compared: dict[str, list[Broken]] = {}
 
     def take_line(self, line: int, event: RunEvent) -> None:
-        """Take an event. Raises InvalidInput."""
+        """Process the event on a line. Raises InvalidInput."""
         try:
             self._take(line, event)
         except msgspec.ValidationError as error:
@@ -81,7 +88,7 @@ class _Reader:
             raise InvalidInput(self._path, line, f"args.{error}") from error
 
     def _take(self, line: int, event: RunEvent) -> None:
-        """Take an event. Those of members and faults say only how long leases may live."""
+        """Dispatch an event by its action. Those of members and faults only affect how long leases may live."""
         args = event.args or {}
         self._now = event.time_ms or self._now
         match event.action:
@@ -95,7 +102,7 @@ class _Reader:
                 called = self._calls.pop(event.actor, None)
                 if called is None:
                     raise CannotBeJudged(f"actor: expected a request of {event.actor} before")
-                if sum(args.get(each) is not None for each in OUTCOMES) != 1:
+                if sum(args.get(outcome) is not None for outcome in OUTCOMES) != 1:
                     raise CannotBeJudged("resp: expected exactly one of resp, err and unknown")
                 self._answer(event.actor, *called, line, args)
             case "watch_request":
@@ -105,39 +112,45 @@ class _Reader:
             case _:
                 self._deadlines.take_event(event.action, event.actor, args, self._now)
 
-    def _answer(self, actor: str, call: int, request: dict[str, Any], end: int, answer: dict[str, Any]) -> None:
+    def _answer(self, actor: str, call: int, request: dict[str, Any], end: int, outcome: dict[str, Any]) -> None:
+        """Add a request with its outcome, given by the lines and the arguments of their two events."""
         exchange: Exchange = msgspec.convert(
-            {"op": request.get("op"), "req": request.get("req")} | {key: answer[key] for key in ("resp", "err") if key in answer},
+            {"op": request.get("op"), "req": request.get("req")}
+            | {key: outcome[key] for key in ("resp", "err") if key in outcome},
             Exchange,
         )
         client = int("".join(filter(str.isdigit, actor)) or 0)
-        is_unknown = answer.get("unknown") is not None
-        given = Answer() if is_unknown else answer_of(exchange)
-        asked = request_of(exchange)
-        self._exchanges.append((exchange, asked))
+        is_unknown = outcome.get("unknown") is not None
+        response = Answer() if is_unknown else answer_of(exchange)
+        converted = request_of(exchange)
+        self._exchanges.append((exchange, converted))
         self._places.append((call, end))
         self._times[end] = self._now
         self._times[call] = request["time"]
         self._deadlines.take_exchange(exchange, str(request.get("member")), request["time"], self._now)
-        if left_ms := self._leases.take(exchange, asked, request["time"], self._now):
+        if left_ms := self._leases.take(exchange, converted, request["time"], self._now):
             self._blame("lease_kept", end, f"the lease is reported as expired {left_ms} ms too early")
-        operation = Operation(asked, call, given or Answer(), NEVER if is_unknown else end, client)
-        is_stale = _may_be_stale(asked)
-        if given is None:
+        operation = Operation(converted, call, response or Answer(), NEVER if is_unknown else end, client)
+        is_stale = _may_be_stale(converted)
+        if response is None:
             self._reject(operation, exchange.err.msg if exchange.err else "")
-        elif asked.type == "lease" or (asked.compact and not is_unknown):
+        elif converted.type == "lease" or (converted.compact and not is_unknown):
             header = exchange.resp and exchange.resp.header
             self._headers.append(Response(revision=header.revision if header else 0))
             self._note(self._headers[-1], end)
-        elif not is_unknown and given.revision < 1:
-            raise CannotBeJudged(f"resp.header.revision: expected at least 1, got {given.revision}")
-        if given is None or asked.type == "lease" or (is_unknown and (asked.range or is_stale)):
+        elif not is_unknown and response.revision < 1:
+            raise CannotBeJudged(f"resp.header.revision: expected at least 1, got {response.revision}")
+        # Rejected requests, queries and renewals of leases, and reads without a response have no place in the order.
+        if response is None or converted.type == "lease" or (is_unknown and (converted.range or is_stale)):
             return
         if isinstance(exchange.resp, recorded.TxnResponse):
             self._compare_headers(exchange.resp, operation)
         self._note(operation, call)
-        self._revisions.append((self._now, max(0, given.revision)))
-        (self._stale if is_stale else self._operations).append(operation)
+        self._revisions.append((self._now, max(0, response.revision)))
+        if is_stale:
+            self._stale.append(operation)
+        else:
+            self._operations.append(operation)
 
     def _reject(self, operation: Operation, message: str) -> None:
         for error in (COMPACTED, FUTURE):
@@ -147,11 +160,12 @@ class _Reader:
                 self._note(operation, operation.end)
 
     def _compare_headers(self, response: recorded.TxnResponse, operation: Operation) -> None:
-        """A put within a transaction has its revision. Other operations may have that from before it has written."""
+        """Check the headers within a transaction. A put has its revision; other operations may have the one before its write."""
         revision = operation.answer.revision
         for inner, is_put in inner_revisions(response):
             self._compared.setdefault("header_revision", [])
-            if not revision - (rank(operation) == WRITES and not is_put) <= inner <= revision:
+            lowest = revision - 1 if rank(operation) == WRITES and not is_put else revision
+            if not lowest <= inner <= revision:
                 reason = f"a response within a transaction at revision {revision} has revision {inner} in its header"
                 self._blame("header_revision", operation.end, reason)
 
@@ -165,7 +179,7 @@ class _Reader:
 
     def _compare_deadlines(self) -> dict[int, list[Deadline]]:
         """Check the responses that are no part of the order. Return the deadlines of the leases that no client has revoked."""
-        answered = (self._times[each.call] for each in self._operations if each.end != NEVER)
+        answered = (self._times[operation.call] for operation in self._operations if operation.end != NEVER)
         deadlines = self._deadlines.compute(self._now)
         unreported = dict(deadlines)
         for (exchange, _), (call, end) in zip(self._exchanges, self._places, strict=True):
@@ -177,13 +191,13 @@ class _Reader:
                     self._blame("leases_end", end, f"lease {lease} still exists, although {missed.cause}")
         last_ms = max(answered, default=0)
         return {
-            lease: same
-            for lease, same in deadlines.items()
-            if any(not each.is_revoked and each.due_ms < last_ms for each in same)
+            lease: of_lease
+            for lease, of_lease in deadlines.items()
+            if any(not deadline.is_revoked and deadline.due_ms < last_ms for deadline in of_lease)
         }
 
     def recording(self) -> Recording:
-        """All that was recorded. Requests without a return have no answer."""
+        """Return the whole history. Requests without a return get an unknown outcome."""
         for actor, (call, _) in [*self._calls.items()]:
             self.take_line(call, RunEvent(action="return", actor=actor, args={"unknown": "the recording ended"}))
         remark = ""
@@ -191,8 +205,8 @@ class _Reader:
         is_shared = self._begin.is_shared
         if watchers.lack_versions:
             watchers.forget_versions()
-            for each in (*self._operations, *self._stale):
-                forget_versions((each.answer.range, *((each.answer.txn and each.answer.txn.results) or ())))
+            for operation in (*self._operations, *self._stale):
+                forget_versions((operation.answer.range, *((operation.answer.txn and operation.answer.txn.results) or ())))
             remark = "the store has no versions of keys, so none are checked"
         if not is_shared:  # else others grant leases and compact, too
             self._compare_terms()
@@ -223,15 +237,15 @@ class _Reader:
     def _note(self, item: Operation | Response | Watch, line: int) -> None:
         self._lines[id(item)] = line
 
-    def _blame(self, promise: str, line: int, reason: str) -> None:
-        """Note that the response on a line breaks a promise."""
+    def _blame(self, guarantee: str, line: int, reason: str) -> None:
+        """Record that the response on a line violates a guarantee."""
         broken = Broken(Response(), reason)
-        self._compared.setdefault(promise, []).append(broken)
+        self._compared.setdefault(guarantee, []).append(broken)
         self._note(broken.item, line)
 
 
 def _may_be_stale(request: Request) -> bool:
-    """Whether a member answers from its own state: a serializable read, or a transaction that has only such reads."""
+    """Return whether a member may serve a request locally: a serializable read, or a transaction with only such reads."""
     if request.txn is None:
         return request.range is not None and request.range.serializable
     steps = [*(request.txn.operations_on_success or ()), *(request.txn.operations_on_failure or ())]

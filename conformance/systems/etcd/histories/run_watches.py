@@ -1,4 +1,8 @@
-"""The watches of a Run of etcd, from the requests and responses of its watchers."""
+"""Assembles the watches in a Run of etcd from its `watch_request` and `watch_response` events.
+
+This is the part of the reader (run.py) that converts the messages of etcd's watch API into the types of watching.py. It also
+notes which watches are still open and must deliver further events, and which were canceled for a compaction.
+"""
 
 from __future__ import annotations
 
@@ -38,15 +42,15 @@ class Watchers:
         """When each watcher that still expects events has started its watch, in milliseconds."""
         self._fragments: dict[str, list[Event]] = {}
         self._versions: set[int] = set()
-        """Of the pairs that watches show."""
+        """The versions of all pairs that watches have delivered."""
 
     def request(self, actor: str, req: Any, line: int, now_ms: int) -> None:
-        """Take what a watcher has sent."""
+        """Process a request that a watcher has sent."""
         request = msgspec.convert(req, _WatchRequest)
         if request.cancel_request is not None:
             self._awaited.pop(actor, None)
         if (create := request.create_request) is not None:
-            omitted = tuple(_FILTERED[each] for each in create.filters if each in _FILTERED)
+            omitted = tuple(_FILTERED[name] for name in create.filters if name in _FILTERED)
             start = max(0, create.start_revision)
             watch = Watch(WatchRequest(create.key, start, with_prev_kv=create.prev_kv, end=create.range_end, omitted=omitted), [])
             self._open[actor] = watch
@@ -56,39 +60,39 @@ class Watchers:
             self._note(watch, line)
 
     def response(self, actor: str, resp: Any, line: int, now_ms: int) -> None:
-        """Take what a watcher has received. Fragments are joined, as etcd's client does."""
+        """Process a response that a watcher has received. Fragments are joined, as etcd's client does."""
         if actor not in self._open:
             raise CannotBeJudged(f"actor: expected a watch of {actor} before")
         watch = self._open[actor]
-        answer = msgspec.convert(resp, recorded.WatchResponse)
-        revision = 0 if answer.header is None else answer.header.revision
-        self._versions.update(each.kv.version for each in answer.events if each.type == "PUT")
+        message = msgspec.convert(resp, recorded.WatchResponse)
+        revision = 0 if message.header is None else message.header.revision
+        self._versions.update(event.kv.version for event in message.events if event.type == "PUT")
         assert watch.responses is not None
-        if answer.canceled:
-            response = Response(error=answer.cancel_reason or "canceled")
+        if message.canceled:
+            response = Response(error=message.cancel_reason or "canceled")
             watch.responses.append(response)
             self._awaited.pop(actor, None)
-            if answer.compact_revision > 0:
-                self.compactions.append(Cancellation(response, line, watch.first, answer.compact_revision))
-        elif answer.created:
+            if message.compact_revision > 0:
+                self.compactions.append(Cancellation(response, line, watch.first, message.compact_revision))
+        elif message.created:
             response = Response(revision=revision)
             watch.created = revision
             self.confirmations.append(response)
-        elif answer.events and revision < 1:
+        elif message.events and revision < 1:
             raise CannotBeJudged(f"resp.header.revision: expected at least 1, got {revision}")
-        elif answer.fragment:
-            self._fragments.setdefault(actor, []).extend(map(_event, answer.events))
+        elif message.fragment:
+            self._fragments.setdefault(actor, []).extend(map(_event, message.events))
             return
         else:
-            events = [*self._fragments.pop(actor, ()), *map(_event, answer.events)]
+            events = [*self._fragments.pop(actor, ()), *map(_event, message.events)]
             response = Response(events, not events, revision, now_ms)
             watch.responses.append(response)
         self._note(response, line)
 
     def awaited_since(self, time_ms: int) -> list[Watch]:
-        """The watches that have been open since before a time, and whose start is known."""
+        """Return the watches that have been open since before a time, and whose first revision is known."""
         watches = (self._open[actor] for actor, opened in self._awaited.items() if opened < time_ms)
-        return [each for each in watches if each.request.revision or each.created or each.responses]
+        return [watch for watch in watches if watch.request.revision or watch.created or watch.responses]
 
     @property
     def lack_versions(self) -> bool:
@@ -96,21 +100,19 @@ class Watchers:
         return self._versions == {0}
 
     def forget_versions(self) -> None:
-        """Keep of each event only what a store without versions has in common with etcd: its deletions have values."""
-        for response in (each for watch in self.watches for each in watch.responses or () if each.events):
-            response.events = [
-                Event(
-                    each.type,
-                    each.key,
-                    each.value if each.type == PUT else NO_VALUE,
-                    each.revision,
-                    each.is_create,
-                    None
-                    if each.is_create or not each.prev_value
-                    else msgspec.structs.replace(each.prev_value, version=NO_VERSION),
-                )
-                for each in response.events or ()
-            ]
+        """Reduce all events to what a store without versions has in common with etcd. Its deletions have values, for example."""
+        for watch in self.watches:
+            for response in watch.responses or ():
+                if response.events:
+                    response.events = [_strip_versions(event) for event in response.events]
+
+
+def _strip_versions(event: Event) -> Event:
+    value = event.value if event.type == PUT else NO_VALUE
+    previous = None
+    if event.prev_value and not event.is_create:
+        previous = msgspec.structs.replace(event.prev_value, version=NO_VERSION)
+    return Event(event.type, event.key, value, event.revision, event.is_create, previous)
 
 
 def _event(event: recorded.WatchEvent) -> Event:

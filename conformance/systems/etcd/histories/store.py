@@ -1,4 +1,9 @@
-"""A sequential etcd: revisions, transactions, ranges, leases and compaction, and which answers are right in a state."""
+"""The sequential specification of etcd against which linearizability is checked.
+
+It is a single in-memory store with revisions, transactions, ranges and leases. order.py replays the operations of a history on
+it, one at a time. Instead of producing a response, the store compares the recorded one with its state, and raises `Wrong` with
+a reason for the user. It shares no code with the reference in impl/store.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +36,7 @@ Changes = dict[str, Pair | None]
 
 
 class Wrong(Exception):
-    """No correct store gives this answer in this state. `revision` is that of the change that excludes it, if one does."""
+    """No correct store gives this response in this state. `revision` is that of the change that excludes it, if one does."""
 
     def __init__(self, reason: str, revision: int = 0) -> None:
         super().__init__(reason)
@@ -55,23 +60,23 @@ class Store:
         """All keys that there ever were, in order."""
 
     def copy(self) -> Store:
-        """The same state."""
+        """Return an independent store with the same keys and leases."""
         return Store(self.revision, self.pairs.values(), self.leases)
 
-    def changes(self, request: Request, answer: Answer | None) -> Changes:
-        """The changes by a request with this answer; None stands for any. Raises Wrong."""
+    def changes(self, request: Request, response: Answer | None) -> Changes:
+        """Return what a request would change, and check its response unless that is None. Raises Wrong."""
         if request.txn is not None:
             changes: Changes = {}
-            self._run(request.txn, None if answer is None else answer.txn, changes)
+            self._run(request.txn, None if response is None else response.txn, changes)
             return changes
         if request.lease_revoke is not None:
             return dict.fromkeys(self._leased.get(request.lease_revoke.lease_id, ()))
-        if request.range is not None and answer is not None and answer.range is not None and not request.range.revision:
-            self._read(request.range, answer.range, {})
+        if request.range is not None and response is not None and response.range is not None and not request.range.revision:
+            self._read(request.range, response.range, {})
         return {}
 
     def commit(self, request: Request, changes: Changes) -> None:
-        """Change the state."""
+        """Apply a request with the changes that were computed for it."""
         if request.lease_grant is not None:
             self._move(request.lease_grant.lease_id, self.leases, self._ended)
         elif request.lease_revoke is not None:
@@ -96,7 +101,7 @@ class Store:
 
     @staticmethod
     def _move(lease: int, to: set[int], other: set[int]) -> None:
-        """Begin or end a lease. Both may show the same revision, so that its end may come first here."""
+        """Grant or revoke a lease. Both may return the same revision, so the revocation may come first and cancel the grant."""
         if lease in other:
             other.remove(lease)
         else:
@@ -104,19 +109,19 @@ class Store:
 
     # ---- transactions
 
-    def _run(self, txn: Txn, seen: TxnAnswer | None, changes: Changes) -> None:
+    def _run(self, txn: Txn, response: TxnAnswer | None, changes: Changes) -> None:
         """Add the changes of a transaction to those that an outer one has made."""
         failed = None
         for condition in txn.conditions or ():
             if not condition.holds(self.pairs.get(condition.key)):  # also in a nested transaction: the state before the outer one
                 failed = condition
                 break
-        if seen is not None and seen.failure != (failed is not None):
+        if response is not None and response.failure != (failed is not None):
             raise Wrong(f"the condition on {failed.key} does not hold" if failed else "all conditions of the transaction hold")
         steps = (txn.operations_on_success if failed is None else txn.operations_on_failure) or ()
         results: Sequence[Result | None] = [None] * len(steps)
-        if seen is not None:
-            results = seen.results or ()
+        if response is not None:
+            results = response.results or ()
             if len(results) != len(steps):
                 raise Wrong(f"the transaction has {len(steps)} operations, the response {len(results)}")
         for step, result in zip(steps, results, strict=True):
@@ -164,24 +169,26 @@ class Store:
         return [pair for pair in found if pair is not None]
 
     def _read(self, wanted: Range, result: Result, changes: Changes) -> None:
-        shown = result.pairs or ()
-        if not wanted.end and len(shown) == result.count == 1 and wanted.arranged is None:  # by far the most frequent answer
+        returned = result.pairs or ()
+        # This is a fast path for by far the most frequent response, that with one existing key.
+        if not wanted.end and len(returned) == result.count == 1 and wanted.arranged is None:
             pair = self._pair(wanted.start, changes)
-            if pair is not None and pair.key == shown[0].key and not difference(pair, shown[0], keys_only=wanted.keys_only):
+            if pair is not None and pair.key == returned[0].key and not difference(pair, returned[0], keys_only=wanted.keys_only):
                 return
         compare_read(wanted, self._range(wanted.start, wanted.end, changes), result)
 
 
 def next_pair(before: Pair | None, key: str, value: Value | None, revision: int, lease: int = 0) -> Pair | None:
-    """The pair of a key after a change to a value, or its deletion."""
+    """Return the pair of a key after a write. A value of None deletes the key."""
     if value is None:
         return None
-    version, created = (1, revision) if before is None else (before.version + 1, before.created)
-    return Pair(key, value, revision, version, created, lease)
+    if before is None:
+        return Pair(key, value, revision, 1, revision, lease)
+    return Pair(key, value, revision, before.version + 1, before.created, lease)
 
 
 def compare_read(wanted: Range, pairs: list[Pair], result: Result) -> None:
-    """Compare the answer to a read with the pairs in its range. Raises Wrong."""
+    """Compare the response to a read with the pairs in its range. Raises Wrong."""
     if result.count != len(pairs):
         raise Wrong(f"{result.count} keys are counted, but {_listed(pairs) or 'none'} existed")
     if wanted.arranged is not None:
@@ -193,27 +200,22 @@ def compare_read(wanted: Range, pairs: list[Pair], result: Result) -> None:
     _compare([] if wanted.count_only else pairs, result.pairs or (), keys_only=wanted.keys_only)
 
 
-def _compare(expected: Sequence[Pair], seen: Sequence[Pair], *, keys_only: bool = False) -> None:
-    if len(expected) != len(seen) or any(pair.key != shown.key for pair, shown in zip(expected, seen, strict=True)):
-        raise Wrong(f"{_listed(seen) or 'no key'} is returned, but {_listed(expected) or 'none'} existed")
-    for pair, shown in zip(expected, seen, strict=True):
-        if problem := difference(pair, shown, keys_only=keys_only):
+def _compare(expected: Sequence[Pair], got: Sequence[Pair], *, keys_only: bool = False) -> None:
+    if len(expected) != len(got) or any(pair.key != returned.key for pair, returned in zip(expected, got, strict=True)):
+        raise Wrong(f"{_listed(got) or 'no key'} is returned, but {_listed(expected) or 'none'} existed")
+    for pair, returned in zip(expected, got, strict=True):
+        if problem := difference(pair, returned, keys_only=keys_only):
             raise Wrong(problem, pair.mod_revision)
 
 
 def difference(pair: Pair | None, shown: Pair | None, *, keys_only: bool = False) -> str:
-    """Why an answer may not show a pair like this, or show that it is absent; empty if it may."""
-    if pair is None or shown is None:
-        if pair is shown:
-            return ""
-        return (
-            f"{shown.key} is returned, but it does not exist"
-            if shown
-            else f"{pair.key} is not returned, but it exists"
-            if pair
-            else ""
-        )
+    """Return why a response cannot contain `shown` if the store has `pair`, or "" if it can. None is an absent key."""
+    if pair is None:
+        return "" if shown is None else f"{shown.key} is returned, but it does not exist"
+    if shown is None:
+        return f"{pair.key} is not returned, but it exists"
     value = NO_VALUE if keys_only else pair.value
+    # Some formats record neither the creation revision nor the lease.
     has_origin = shown.created and pair.created
     if (
         shown.mod_revision == pair.mod_revision

@@ -1,4 +1,8 @@
-"""What each promise of etcd is about. A recording without it cannot break the promise, so it does not keep it either."""
+"""Finds out which of etcd's guarantees a history has exercised, so that none is reported to hold vacuously.
+
+A history without progress notifications cannot violate `watch_bookmarkable`, so it is no evidence for it either. `SUBJECTS`
+says what a history must contain for each guarantee. judge.py reports the others as not checked, with what is lacking.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ CAUSAL = "revision_causal"
 
 
 class Shown(NamedTuple):
-    """Whether a recording has each subject; SUBJECTS says what they are. Only Runs have the last ones."""
+    """Which kinds of situations a history contains; `SUBJECTS` describes them. Only Runs can have the last five."""
 
     answers: bool
     succession: bool
@@ -60,45 +64,53 @@ SUBJECTS = {
     "error_justified": ("errors", "rejected reads or watches"),
     "leases_end": ("overdue", "responses long after the TTL of a lease"),
 }
-"""For each property its field of Shown, and its subject in words. Of several violations, the first is the main one."""
+"""For each property, the field of `Shown` that it needs, and that need in words.
+
+The order matters: of several violations, the first is reported as the main one.
+"""
 
 
 def shown_by(recording: Recording, known: Known) -> Shown:
-    """The subjects that a recording has."""
-    answered = [each for each in recording.operations if each.end != NEVER and each.answer.revision > 0]
-    watched = [(watch.request, [each for each in watch.responses or () if each.events]) for watch in recording.watches]
+    """Return which kinds of situations a history contains."""
+    answered = [op for op in recording.operations if op.end != NEVER and op.answer.revision > 0]
+    watched = [
+        (watch.request, [response for response in watch.responses or () if response.events]) for watch in recording.watches
+    ]
     requests = [request for request, responses in watched if responses]
-    responses = [each for _, found in watched for each in found]
-    progress = any(each.is_progress_notify for watch in recording.watches for each in watch.responses or ())
+    responses = [response for _, delivered in watched for response in delivered]
+    progress = any(response.is_progress_notify for watch in recording.watches for response in watch.responses or ())
     return Shown(
         answers=len(answered) > 1,
-        succession=bool(answered) and min(each.end for each in answered) < max(each.call for each in answered),
+        succession=bool(answered) and min(op.end for op in answered) < max(op.call for op in answered),
         events=bool(requests),
-        selected=any(each.is_selective for each in requests),
-        followed=any(len(found) > 1 or len(found[0].events or ()) > 1 for _, found in watched if found),
-        repeated=_overlap([*(found for _, found in watched), *([each] for each in recording.shown)]),
-        resumed=any(each.revision for each in requests),
-        previous=any(event.prev_value for each in responses for event in each.events or ()),
+        selected=any(request.is_selective for request in requests),
+        followed=any(len(delivered) > 1 or len(delivered[0].events or ()) > 1 for _, delivered in watched if delivered),
+        repeated=_overlap([*(delivered for _, delivered in watched), *([response] for response in recording.shown)]),
+        resumed=any(request.revision for request in requests),
+        previous=any(event.prev_value for response in responses for event in response.events or ()),
         progress=progress,
-        headers=any(each.revision and each.events for each in (*responses, *recording.shown)),
+        headers=any(response.revision and response.events for response in (*responses, *recording.shown)),
         sightings=bool(requests or progress or recording.stale_reads),
         past_reads=any(map(_reads_past, answered)),
         stale_reads=bool(recording.stale_reads),
-        awaited=any(next(known.timeline.between(each.first, recording.settled), None) for each in recording.awaited),
+        awaited=any(next(known.timeline.between(watch.first, recording.settled), None) for watch in recording.awaited),
         expired=any(lease in recording.renewals for _, lease in known.expired),
         overdue=bool(recording.deadlines),
     )
 
 
-def lacking_in(recording: Recording, shown: Shown, *, is_ordered: bool) -> dict[str, str]:
-    """The promises that a recording could not have broken, each with what it lacks. `is_ordered`: it is linearizable."""
-    needy: list[str] = []
+def lacking_in(recording: Recording, coverage: Shown, *, is_ordered: bool) -> dict[str, str]:
+    """Return the guarantees that a history could not have violated, each with what it lacks.
+
+    Some need a linearization, and `is_ordered` says whether one was found.
+    """
+    need_order: list[str] = []
     if not is_ordered:
-        needy += CAUSAL, "leases_end"
+        need_order += CAUSAL, "leases_end"
         if not recording.log:
-            needy += "serializable_revision", "serializable_stale"
-    absent = {name: f"no {subject}" for name, (field, subject) in SUBJECTS.items() if not getattr(shown, field)}
-    lacking = dict.fromkeys(needy, "no legal order of the operations") | absent | dict(recording.lacking)
+            need_order += "serializable_revision", "serializable_stale"
+    absent = {name: f"no {subject}" for name, (field, subject) in SUBJECTS.items() if not getattr(coverage, field)}
+    lacking = dict.fromkeys(need_order, "no legal order of the operations") | absent | dict(recording.lacking)
     return {name: reason for name, reason in lacking.items() if name not in recording.compared}
 
 
@@ -114,11 +126,11 @@ def _reads_past(operation: Operation) -> bool:
 
 
 def _overlap(sources: Iterable[Iterable[Response]]) -> bool:
-    """Whether two sources have events of one revision."""
-    seen: set[int] = set()
+    """Return whether two sources have events of the same revision."""
+    earlier: set[int] = set()
     for responses in sources:
-        revisions = {event.revision for each in responses for event in each.events or ()}
-        if not seen.isdisjoint(revisions):
+        revisions = {event.revision for response in responses for event in response.events or ()}
+        if not earlier.isdisjoint(revisions):
             return True
-        seen |= revisions
+        earlier |= revisions
     return False

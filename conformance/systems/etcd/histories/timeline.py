@@ -1,4 +1,11 @@
-"""The states that a store went through: what each revision has changed, and each key at any revision."""
+"""The state of an etcd store at every revision, reconstructed from a history.
+
+Watch events and reads of past revisions are checked against it (watches.py, promises.py). It is built from the members' log if
+that was recorded (`logged`), or else from the linearization and the watches (`continued`).
+
+In the second case, parts of it are uncertain: if no client has observed a revision, it is only a guess which request has
+created it. `is_known` and `is_certain` tell what holds regardless, so that no violation rests on a guess.
+"""
 
 from __future__ import annotations
 
@@ -15,8 +22,8 @@ from kubeproof.conformance.systems.etcd.histories.watching import Watch
 class Timeline:
     """The changes by revision, in order. They are complete from the first revision to `last`.
 
-    What happened at the `guessed` revisions, nobody has seen. Behind the revision `ordered`, only `watches` show what has
-    changed, each of the keys that it selects.
+    No client has observed what happened at the `guessed` revisions. After the revision `ordered`, changes are known only from
+    the `watches`, each for the keys that it selects.
     """
 
     def __init__(
@@ -28,10 +35,10 @@ class Timeline:
     ) -> None:
         self.changes = dict(changes)
         self.ordered = ordered
-        self._watched = [(each.request, each.first, each.last) for each in watches if not each.request.omitted]
+        self._watched = [(watch.request, watch.first, watch.last) for watch in watches if not watch.request.omitted]
         self._guessed = frozenset(guessed)
         self._guesses = sorted(guessed)
-        self._certain = min([ordered, *(each - 1 for each in self._guesses[:1])])
+        self._certain = min(ordered, self._guesses[0] - 1) if self._guesses else ordered
         self._in_order = [*self.changes]
         self.last = max([1 if ordered == NEVER else ordered, *self._in_order[-1:]])
         self._revisions: defaultdict[str, list[int]] = defaultdict(list)
@@ -43,40 +50,42 @@ class Timeline:
         self._keys = sorted(self._revisions)
 
     def between(self, first: int, last: int) -> Iterator[tuple[int, Changes]]:
-        """The revisions from the first to the last one that are known to have changes."""
+        """Yield the revisions from `first` to `last` whose changes are known, with these changes."""
         for revision in self._in_order[bisect_left(self._in_order, first) : bisect_right(self._in_order, last)]:
             if revision not in self._guessed:
                 yield revision, self.changes[revision]
 
     def guessed_between(self, first: int, last: int) -> Sequence[int]:
-        """The guessed revisions from the first to the last one."""
+        """Return the guessed revisions from `first` to `last`."""
         return self._guesses[bisect_left(self._guesses, first) : bisect_right(self._guesses, last)]
 
     def is_known(self, key: str, revision: int) -> bool:
-        """Whether a key existed at a revision, and with which value, whatever has happened at the guessed revisions."""
+        """Return whether the existence and the value of a key at a revision are independent of all guesses."""
         changed = self._revisions.get(key, [])
         at = bisect_right(changed, revision)
         while at and changed[at - 1] in self._guessed:
             at -= 1
         known = changed[at - 1] if at else 0
         if bisect_right(self._guesses, known) != bisect_right(self._guesses, revision):
-            return False
+            return False  # A guessed revision since its last known change may have changed the key.
         last = max(known, self.ordered)  # until then, no other change of the key can be missing
         return revision <= last or any(
             first <= last + 1 and revision <= end and request.selects(key) for request, first, end in self._watched
         )
 
     def is_certain(self, revision: int) -> bool:
-        """Whether everything is known until a revision. Versions count all changes of a key, so they depend on each guess."""
+        """Return whether everything is known up to a revision. Versions count all changes of a key, so they depend on each
+        guess.
+        """
         return revision <= self._certain
 
     def pair(self, key: str, revision: int) -> Pair | None:
-        """A key in the state of a revision."""
+        """Return the pair of a key at a revision, or None if the key is absent."""
         at = bisect_right(self._revisions.get(key, ()), revision)
         return self._pairs[key][at - 1] if at else None
 
     def range(self, start: str, end: str, revision: int) -> list[Pair]:
-        """The pairs from `start` to before `end`, or only that of `start`, in the state of a revision."""
+        """Return the pairs from `start` to before `end` at a revision. Without an end, only that of `start`."""
         keys = [start]
         if end:
             last = len(self._keys) if end == ALL else bisect_left(self._keys, end)
@@ -85,7 +94,7 @@ class Timeline:
 
 
 def logged(requests: Iterable[Request]) -> Timeline:
-    """The states after the requests of a log."""
+    """Return the timeline that the committed requests of a log produce."""
     store = Store()
     found = []
     for request in requests:
@@ -100,39 +109,39 @@ def logged(requests: Iterable[Request]) -> Timeline:
 
 
 def seen_by_watches(watches: Iterable[Watch]) -> Evidence:
-    """The changes that watches show. Where they differ, the first one counts."""
-    seen: defaultdict[int, dict[str, Value | None]] = defaultdict(dict)
+    """Return the changes that watches have delivered. Where they differ, the first one counts."""
+    evidence: defaultdict[int, dict[str, Value | None]] = defaultdict(dict)
     for watch in watches:
         for response in watch.responses or ():
             for event in response.events or ():
-                seen[event.revision].setdefault(event.key, event.value if event.type == PUT else None)
-    return seen
+                evidence[event.revision].setdefault(event.key, event.value if event.type == PUT else None)
+    return evidence
 
 
-def continued(order: Sequence[Taken], seen: Evidence, watches: Sequence[Watch]) -> Timeline:
-    """The states after an order of operations, and after the later changes that watches show.
+def continued(order: Sequence[Taken], evidence: Evidence, watches: Sequence[Watch]) -> Timeline:
+    """Return the timeline of a linearization, extended by the later changes that watches have delivered.
 
-    A request without an answer has its place in the order by a guess, unless watches or reads show all that it has changed.
-    Behind the order, nothing is known of the revisions that no watch shows.
+    The revision of a request without a response is a guess, unless watches or reads confirm all that it has changed. After the
+    linearization, nothing is known of the revisions that no watch has delivered.
     """
-    taken = [(each.place // 2, each) for each in order if each.changes]
-    found = [(revision, each.changes) for revision, each in taken]
-    unseen = {
+    taken = [(entry.place // 2, entry) for entry in order if entry.changes]
+    found = [(revision, entry.changes) for revision, entry in taken]
+    undelivered = {
         revision: keys
-        for revision, each in taken
-        if each.operation.end == NEVER and (keys := each.changes.keys() - seen.get(revision, {}))
+        for revision, entry in taken
+        if entry.operation.end == NEVER and (keys := entry.changes.keys() - evidence.get(revision, {}))
     }
-    read = shown_by_reads(each.operation for each in order) if unseen else {}
-    guessed = {revision for revision, keys in unseen.items() if not keys <= read.get(revision, {}).keys()}
+    read = shown_by_reads(entry.operation for entry in order) if undelivered else {}
+    guessed = {revision for revision, keys in undelivered.items() if not keys <= read.get(revision, {}).keys()}
     last = order[-1].place // 2 if order else 1
     pairs = {key: pair for _, changes in found for key, pair in changes.items()}
     previous = last
-    for revision in sorted(seen):
+    for revision in sorted(evidence):
         if revision > last:
             if revision > previous + 1:
                 guessed.add(previous + 1)  # one stands for the whole gap
             previous = revision
-            changes = {key: next_pair(pairs.get(key), key, value, revision) for key, value in seen[revision].items()}
+            changes = {key: next_pair(pairs.get(key), key, value, revision) for key, value in evidence[revision].items()}
             pairs |= changes
             found.append((revision, changes))
     return Timeline(found, guessed, last, watches)

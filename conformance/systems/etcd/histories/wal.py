@@ -1,6 +1,11 @@
-"""The requests in the write-ahead logs of etcd's members, in the order of the cluster's log.
+"""Reads the committed requests from the write-ahead logs (WAL) in a report of etcd's robustness tests.
 
-A file is a sequence of frames: eight bytes with the length of a record and its padding, and the record (server/storage/wal).
+The log tells what the cluster has really applied, including the requests whose clients got no response. report.py uses it as
+the ground truth for the states of the store. Where the logs of members differ, the entry that most of them have wins, then that
+of the highest term.
+
+A WAL file is a sequence of frames: eight bytes with the length of a record and its padding, and the record in protobuf
+(server/storage/wal).
 """
 
 from __future__ import annotations
@@ -24,7 +29,7 @@ from kubeproof.impl.protobuf import as_data, as_integer, read_fields
 from kubeproof.impl.store import requests as store
 
 ENTRY, STATE = 2, 3
-"""Types of records: an entry of the log, and what a member knows of it."""
+"""The types of records: an entry of the Raft log, and a member's hard state with its commit index."""
 NORMAL = 0
 """The type of entries with requests."""
 HEADER = 100
@@ -45,7 +50,7 @@ class _Entry(NamedTuple):
 
 
 def logged_requests(folder: Path, limits: Limits) -> list[Request] | None:
-    """The requests of all members' logs; None if there is no log from the first entry on. Raises InvalidInput."""
+    """Return the requests in the members' logs, or None if these do not reach back to the first entry. Raises InvalidInput."""
     members = [_member(sorted(wal.glob("*.wal*")), limits) for wal in folder.glob("server-*/member/wal")]
     logs = [entries for entries, _ in members if entries]
     committed = max((commit for _, commit in members), default=0)
@@ -53,15 +58,15 @@ def logged_requests(folder: Path, limits: Limits) -> list[Request] | None:
     for index in range(1, committed + 1):
         votes = Counter(log[index] for log in logs if index in log)
         if not votes:
-            return None  # its files are gone
-        entry = max(votes, key=lambda each: (votes[each], each.term))
+            return None  # The files with this entry were deleted.
+        entry = max(votes, key=lambda candidate: (votes[candidate], candidate.term))
         if entry.kind == NORMAL and entry.data:
             found += _requests(entry.data)
     return found or None
 
 
 def _member(files: Iterable[Path], limits: Limits) -> tuple[dict[int, _Entry], int]:
-    """The entries of a member by their indexes, and its commit index. A later entry replaces those from its index on."""
+    """Return a member's entries by index, and its commit index. A later entry replaces those from its index on."""
     entries: dict[int, _Entry] = {}
     commit = 0
     for path in files:
@@ -75,7 +80,7 @@ def _member(files: Iterable[Path], limits: Limits) -> tuple[dict[int, _Entry], i
                     for replaced in range(index, max(entries, default=0) + 1):
                         entries.pop(replaced, None)
                     entries[index] = _Entry(
-                        as_integer(fields.get(2, 0)), as_integer(fields.get(1, 0)), as_data(fields.get(4, b""))
+                        term=as_integer(fields.get(2, 0)), kind=as_integer(fields.get(1, 0)), data=as_data(fields.get(4, b""))
                     )
         except ValueError as error:
             raise InvalidInput(str(path), None, f"expected a write-ahead log of etcd: {error}") from error
@@ -83,24 +88,26 @@ def _member(files: Iterable[Path], limits: Limits) -> tuple[dict[int, _Entry], i
 
 
 def _records(data: bytes) -> Iterator[tuple[int, bytes]]:
-    """The type and data of each record. The rest of a file is zeros, and a killed member may have written a part of a record."""
-    at = 0
-    while at + 8 <= len(data):
-        frame = int.from_bytes(data[at : at + 8], "little")
+    """Yield the type and data of each record, up to the zeros that fill the file, or a record that a crash has cut short."""
+    offset = 0
+    while offset + 8 <= len(data):
+        frame = int.from_bytes(data[offset : offset + 8], "little")
         length = frame & (1 << 56) - 1
         padding = (frame >> 56) & 7
-        at += 8
-        if not length or at + length > len(data):
+        offset += 8
+        if not length or offset + length > len(data):
             return
-        fields = dict(read_fields(data[at : at + length]))
+        fields = dict(read_fields(data[offset : offset + length]))
         yield as_integer(fields.get(1, 0)), as_data(fields.get(3, b""))
-        at += length + padding
+        offset += length + padding
 
 
 def _requests(data: bytes) -> Iterator[Request]:
-    """The request of an entry, if it changes keys or leases. One without a header is of etcd's old API."""
+    """Yield the request of an entry, if it changes keys or leases."""
     fields = dict(read_fields(data))
-    for number in fields.keys() & REQUESTS.keys() if HEADER in fields else ():
+    if HEADER not in fields:
+        return  # This is a request of etcd's old API.
+    for number in fields.keys() & REQUESTS.keys():
         op, type_ = REQUESTS[number]
         req = as_json(decode(type_, as_data(fields[number])))
         yield request_of(msgspec.convert({"op": op, "req": req}, recorded.Exchange))

@@ -1,4 +1,9 @@
-"""What etcd promises of watches (https://etcd.io/docs/v3.6/learning/api_guarantees/#watch-apis), a function for each promise."""
+"""Checks of etcd's guarantees for watches (https://etcd.io/docs/v3.6/learning/api_guarantees/#watch-apis).
+
+Kubernetes' caches rely on these: events are ordered, unique and complete. Each guarantee is a function whose name is the id of
+the property in results. It compares what one watch has delivered with the state of the store at every revision (timeline.py),
+and yields the violations. promises.py applies them to all watches of a history.
+"""
 
 from __future__ import annotations
 
@@ -15,17 +20,17 @@ from kubeproof.conformance.systems.etcd.histories.watching import Event, FullEve
 
 
 class Broken(NamedTuple):
-    """An answer or a response that breaks a promise, and why."""
+    """An operation, a response or a watch that violates a guarantee, and why."""
 
     item: Operation | Response | Watch
     reason: str
 
 
 class Known(NamedTuple):
-    """What the promises are judged by: the states of the store, and whether each revision has one change.
+    """What is known about the store when guarantees are checked: its states, and whether each revision has one change.
 
-    `expired` are the revisions at which a lease ended by itself, with the lease. `unanswered` are those that requests without an
-    answer have made. No compaction has gone beyond the revision `compacted`.
+    `expired` are the revisions at which a lease has expired, with the lease. `unanswered` are those that requests without a
+    response have created. No compaction has gone beyond the revision `compacted`.
     """
 
     timeline: Timeline
@@ -42,7 +47,7 @@ Promise = Callable[[Watch, Known], Iterator[Broken]]
 
 
 def events_of(watch: Watch) -> Iterator[tuple[Response, Event]]:
-    """All events, each with its response."""
+    """Yield all events of a watch, each with its response."""
     for response in watch.responses or ():
         for event in response.events or ():
             yield response, event
@@ -68,12 +73,12 @@ def watch_ordered(watch: Watch, _: Known) -> Iterator[Broken]:
 
 def watch_unique(watch: Watch, known: Known) -> Iterator[Broken]:
     """No event comes twice."""
-    seen = set()
+    delivered = set()
     for response, event in events_of(watch):
         key = (event.revision, "" if known.unique_revisions else event.key)
-        if key in seen:
+        if key in delivered:
             yield Broken(response, f"a second event of {event.key} at revision {event.revision}")
-        seen.add(key)
+        delivered.add(key)
 
 
 def watch_atomic(watch: Watch, _: Known) -> Iterator[Broken]:
@@ -101,7 +106,7 @@ def watch_bookmarkable(watch: Watch, _: Known) -> Iterator[Broken]:
 
 
 def watch_resumable(watch: Watch, known: Known) -> Iterator[Broken]:
-    """A watch from a revision on begins with the first change that it selects."""
+    """A watch from a given revision starts with the first change that it selects."""
     first = next(events_of(watch), None)
     if watch.request.revision and first is not None:
         response, event = first
@@ -124,7 +129,7 @@ def watch_is_create(watch: Watch, known: Known) -> Iterator[Broken]:
 
 
 def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
-    """No change is missing between the first revision that a watch shows and the last, and each event is what has happened."""
+    """No change is missing between the first and the last revision of a watch, and each event is what has happened."""
     for response, event in events_of(watch):
         if event.revision < watch.request.revision:
             yield Broken(response, f"an event of revision {event.revision}, but the watch is from {watch.request.revision} on")
@@ -137,14 +142,15 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
                 yield Broken(response, f"the event of {event.key} at revision {event.revision} is not what has happened")
             elif isinstance(event, FullEvent) and (problem := _wrong_fields(event, pair, known)):
                 yield Broken(response, f"in the event at revision {event.revision}, {problem}")
-    shown = {(event.revision, event.key) for _, event in events_of(watch)}
+    delivered = {(event.revision, event.key) for _, event in events_of(watch)}
     for revision, changes in known.timeline.between(watch.first, watch.last):
         for key, pair in changes.items():
-            if (revision, key) not in shown and watch.request.wants(key, pair):
+            if (revision, key) not in delivered and watch.request.wants(key, pair):
                 yield Broken(_after(watch, revision), f"the change of {key} at revision {revision} is missing")
     keys = known.uncertain_keys
+    # If the watch selects every key that a guessed revision can have changed, it must deliver something for each.
     if keys is not None and not watch.request.omitted and all(map(watch.request.selects, keys)):
-        revisions = {revision for revision, _ in shown}
+        revisions = {revision for revision, _ in delivered}
         for revision in known.timeline.guessed_between(watch.first, watch.last):
             if revision not in revisions:
                 yield Broken(
@@ -153,7 +159,7 @@ def watch_reliable(watch: Watch, known: Known) -> Iterator[Broken]:
 
 
 def _wrong_fields(event: FullEvent, pair: Pair | None, known: Known) -> str:
-    """Why the version, the creation or the lease in an event is wrong; empty if they may be right."""
+    """Return why the version, the creation revision or the lease in an event is wrong, or "" if they may be right."""
     if pair is None:
         is_bare = event.pair == Pair(event.key, mod_revision=event.revision)
         return "" if is_bare else f"{event.key} is deleted, but delivered with a version, a creation or a lease"
@@ -164,33 +170,35 @@ def _wrong_fields(event: FullEvent, pair: Pair | None, known: Known) -> str:
     return difference(next_pair(event.previous, event.key, event.value, event.revision, event.pair.lease), event.pair)
 
 
-def _difference(pair: Pair, shown: Pair, known: Known) -> str:
-    """Compare all fields. Requests without an answer may differ in their lease alone, so the order may have the wrong one."""
-    return difference(replace(pair, lease=shown.lease) if pair.mod_revision in known.unanswered else pair, shown)
+def _difference(pair: Pair, delivered: Pair, known: Known) -> str:
+    """Compare all fields. Requests without a response may differ only in their lease, so the order may have the wrong one."""
+    return difference(replace(pair, lease=delivered.lease) if pair.mod_revision in known.unanswered else pair, delivered)
 
 
 def _after(watch: Watch, revision: int) -> Response:
-    """The first response that shows something later, or the last one."""
+    """Return the first response that has passed a revision, or else the last one."""
     responses = watch.responses or ()
-    later = (each for each in responses if each.revision > revision or (each.is_progress_notify and each.revision == revision))
-    return next(later, next(reversed(responses)))
+    for response in responses:
+        if response.revision > revision or (response.is_progress_notify and response.revision == revision):
+            return response
+    return next(reversed(responses))
 
 
 def watch_prev_kv(watch: Watch, known: Known) -> Iterator[Broken]:
     """A previous value is that before the change. It may be missing only if its revision may have been compacted."""
     for response, event in events_of(watch):
-        shown = event.prev_value
-        if shown is None:
+        delivered = event.prev_value
+        if delivered is None:
             if watch.request.with_prev_kv and not event.is_create and event.revision > known.compacted:
                 yield Broken(response, f"lacks the previous value of {event.key} at revision {event.revision}")
         elif event.revision <= known.timeline.last and known.timeline.is_known(event.key, event.revision - 1):
             before = known.timeline.pair(event.key, event.revision - 1)
             if not known.timeline.is_certain(event.revision - 1):
-                pair = Pair(event.key, shown.value, shown.mod_revision, NO_VERSION)
+                pair = Pair(event.key, delivered.value, delivered.mod_revision, NO_VERSION)
             elif isinstance(event, FullEvent) and event.previous is not None:
                 pair = event.previous
             else:
-                pair = Pair(event.key, shown.value, shown.mod_revision, shown.version)
+                pair = Pair(event.key, delivered.value, delivered.mod_revision, delivered.version)
             if before is None or pair.key != event.key or _difference(before, pair, known):
                 yield Broken(response, f"delivers a wrong previous value of {event.key} at revision {event.revision}")
 

@@ -1,4 +1,8 @@
-"""Watches as their clients saw them, in the JSON of etcd's robustness tests."""
+"""The data types of watches in a client history of etcd: the request, and the responses with their events.
+
+They mirror the JSON of etcd's robustness tests, so that reports are decoded directly into them; the other readers convert to
+them. watches.py checks them, and operations.py has the types of all other requests.
+"""
 
 from __future__ import annotations
 
@@ -21,19 +25,23 @@ class WatchRequest(Struct, gc=False, rename="pascal", omit_defaults=True):
     """The types of events that the watch filters out. The robustness tests have no filters."""
 
     def selects(self, key: str) -> bool:
-        """Whether the watch is about a key."""
+        """Return whether a key is in the range of the watch."""
         if self.end:
             return self.key <= key and (key < self.end or self.end == ALL)
         return key.startswith(self.key) if self.with_prefix else key == self.key
 
     def wants(self, key: str, pair: Pair | None) -> bool:
-        """Whether the watch must deliver the change of a key to a pair, or its deletion."""
+        """Return whether the watch must deliver a write of this pair, or for None the deletion of the key."""
         return self.selects(key) and (DELETE if pair is None else PUT) not in self.omitted
 
     @property
     def is_selective(self) -> bool:
         """Whether there can be events that the watch must not deliver."""
-        return bool(self.omitted) or not (self.key <= ALL == self.end if self.end else self.with_prefix and not self.key)
+        if self.end:
+            selects_all_keys = self.key <= ALL and self.end == ALL
+        else:
+            selects_all_keys = self.with_prefix and not self.key
+        return bool(self.omitted) or not selects_all_keys
 
 
 class Previous(Struct, gc=False, rename="pascal"):
@@ -82,7 +90,7 @@ class Watch(Struct, gc=False, rename="pascal"):
 
     @property
     def first(self) -> int:
-        """The first revision that the watch is about, as far as it shows it."""
+        """The first revision that the watch must cover, as far as its request and responses tell."""
         if self.request.revision:
             return self.request.revision
         if self.created:

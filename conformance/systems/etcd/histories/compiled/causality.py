@@ -1,4 +1,9 @@
-"""Compares the times at which watches and stale reads show revisions with the calls that precede these in the order."""
+"""The compiled check that watches and serializable reads of etcd return nothing from the future.
+
+A response with revision r must not arrive before every operation up to r in the linearization was called. This is the fast
+counterpart of ../causality.py for long histories. It only says yes or no; on a no, the Python checker takes the whole history.
+records.py explains `slots`.
+"""
 
 from __future__ import annotations
 
@@ -18,11 +23,11 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
 
 @compiled
 def is_causal(slots: Any, known: Words, stale: int, watch: int, order: Order) -> bool:
-    """Whether each revision is shown only after all calls that precede it. Makes `calls` the latest of all up to a place."""
+    """Return whether each revision arrives after all calls that precede it. Turns `order.calls` into running maxima."""
     calls = order.calls
     last = len(order.writers) - 1
-    for place in range(1, len(calls)):
-        calls[place] = max(calls[place], calls[place - 1])
+    for position in range(1, len(calls)):
+        calls[position] = max(calls[position], calls[position - 1])
     while stale:
         revision = slots[slots[stale + OPERATION.answer] + ANSWER.revision]
         if kind_of(slots, known, stale) != IGNORED and (revision > last or slots[stale + OPERATION.end] < calls[2 * revision]):

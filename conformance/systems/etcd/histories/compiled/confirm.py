@@ -1,4 +1,12 @@
-"""Compares a long history with the store as it must have been: what is right, and what is in doubt."""
+"""Runs the compiled checks on a long history of etcd, and reports what they could not confirm.
+
+`examine` parses the JSON into arrays, counts its contents to allocate all tables, sorts the operations by revision, replays
+them on a model of the store, and compares the watches with the result. It gives no verdict. ../long.py passes the remaining
+*doubts* to the Python checker as a small excerpt.
+
+Input that these loops do not model, such as a malformed operation, is *unusual*, and leaves the whole history to the Python
+checker.
+"""
 
 from __future__ import annotations
 
@@ -39,9 +47,10 @@ REVISIONS_BETWEEN_LIMITS = 1 << 17
 
 
 class Examined(NamedTuple):
-    """A history with what is in doubt: answers from the operation `wrong` on, and revisions from `low` to `high` in watches.
+    """A parsed history with its doubts: responses from the operation `wrong` on, and watches from revision `low` to `high`.
 
-    Without any doubt, all is right. `operations`, `stale_reads` and `watches` are the places of the first ones in `records`.
+    If there is no doubt, the history is correct. `operations`, `stale_reads` and `watches` are the positions of the first
+    record of each list in `records`.
     """
 
     counts: Counts
@@ -52,13 +61,13 @@ class Examined(NamedTuple):
     watches: int
     order: Order
     store: Store
-    """Until the first wrong answer."""
+    """The store, replayed up to the first wrong response."""
     seen: Store
-    """With all changes, as far as watches or answers show them."""
+    """The store with all changes that watches or responses report, possible or not."""
     doubts: Doubts
     is_linearizable: bool
     wrong: int
-    """0 if there is none, or if time or two writes of one revision exclude the order."""
+    """The first operation with a wrong response. It is 0 if there is none, or if times or two writes of a revision conflict."""
     low: int
     high: int
 
@@ -66,30 +75,31 @@ class Examined(NamedTuple):
 def examine(
     operations: Files, stale_reads: Files, watches: Files, length: int, limits: Limits, one_change: bool
 ) -> Examined | None:
-    """Compare all answers and watches with the store as it must have been. None if there is something unusual.
+    """Compare all responses and watches with a replay of the history. Returns None if the history is unusual.
 
-    `length` is about that of the text. `one_change` says that every request has changed at most one key.
+    `length` is the approximate size of the text. `one_change` says that every request has changed at most one key.
     """
     records = Records(Operation, Watch, length=length)
     known = Words(*map(records.number, (PUT, DELETE, RANGE, "defragment", ALL)))
     try:
-        first, stale, watch = (
-            records.read(struct, files) for struct, files in ((Operation, operations), (Operation, stale_reads), (Watch, watches))
-        )
+        first = records.read(Operation, operations)
+        stale = records.read(Operation, stale_reads)
+        watch = records.read(Watch, watches)
     except Unusual:
         return None
     slots = records.slots
     words = records.texts.words
-    found = np.zeros(len(Counts._fields), np.int64)
+    counters = np.zeros(len(Counts._fields), np.int64)
     is_key = np.zeros(len(words), np.bool_)
-    survey(slots, known, first, stale, watch, found, is_key)
-    counts = Counts(*found.tolist())
+    survey(slots, known, first, stale, watch, counters, is_key)
+    counts = Counts(*counters.tolist())
+    # Tables are indexed by revision, so the last one must be in proportion to the size of the history.
     if counts.unusual or counts.last > counts.operations + counts.events + 1:
         return None
     order = _order(counts, len(words))
     leases, granted = np.zeros((2, counts.leases), np.int64)
-    twice = arrange(slots, known, first, stale, order, leases, granted)
-    if not twice or (counts.compactions and not _are_compactions_right(records, known, first, counts, limits)):
+    first_duplicate = arrange(slots, known, first, stale, order, leases, granted)
+    if not first_duplicate or (counts.compactions and not _are_compactions_right(records, known, first, counts, limits)):
         return None
     counts = counts._replace(repeated=link_events(slots, watch, order, np.zeros(counts.last + 1, np.int64)))
     keys = records.texts.in_order(np.flatnonzero(is_key)) if counts.ranges else ()
@@ -101,42 +111,46 @@ def examine(
         reads=np.zeros(1 + counts.past_reads + counts.stale_reads, np.int64),
         stale=stale,
     )
-    is_linearizable = is_in_time(order) and twice > counts.last
+    is_linearizable = is_in_time(order) and first_duplicate > counts.last
     wrong = 0
-    for revision in range(1, min(twice, counts.last + 1), REVISIONS_BETWEEN_LIMITS):
+    for revision in range(1, min(first_duplicate, counts.last + 1), REVISIONS_BETWEEN_LIMITS):
         limits.check()
-        following = min(twice, counts.last + 1, revision + REVISIONS_BETWEEN_LIMITS)
+        following = min(first_duplicate, counts.last + 1, revision + REVISIONS_BETWEEN_LIMITS)
         wrong = replay(slots, words, known, store, order, revision, following, counts.last_answered, doubts)
         if wrong:
             break
     is_linearizable = is_linearizable and not wrong and not doubts.revisions[0]
     if is_linearizable and (doubts.unrequested[0] or not is_causal(slots, known, stale, watch, order)):
         return None
-    seen = store
+    observed = store
     if not is_linearizable:
-        seen = _store(counts, len(words), leases, granted, keys)
-        follow(slots, words, known, seen, order)
-    low, high = doubtful(slots, words, known, seen, watch, np.zeros(len(seen.changes), np.int32), one_change)
-    return Examined(counts, records, known, first, stale, watch, order, store, seen, doubts, is_linearizable, wrong, low, high)
+        observed = _store(counts, len(words), leases, granted, keys)
+        follow(slots, words, known, observed, order)
+    low, high = doubtful(slots, words, known, observed, watch, np.zeros(len(observed.changes), np.int32), one_change)
+    return Examined(
+        counts, records, known, first, stale, watch, order, store, observed, doubts, is_linearizable, wrong, low, high
+    )
 
 
 def listed(records: Records, known: Words, first: int, kind: int, most: int) -> Any:
-    """The operations of a kind as rows of an array: record, revision, rank, call and end."""
+    """Return the operations of a kind as an array with five rows: record, revision, rank, call and end."""
     found = np.zeros((5, most), np.int64)
     return found[:, : list_operations(records.slots, known, first, kind, found)]
 
 
 def _are_compactions_right(records: Records, known: Words, first: int, counts: Counts, limits: Limits) -> bool:
+    """Run the check of ../compactions.py, with the bounds for revisions computed by numpy."""
     found = np.zeros(counts.compactions + counts.past_reads, np.int64)
     find_uses(records.slots, known, first, found)
-    uses = sorted((_use(records, int(each)) for each in found), key=lambda use: use.call)
+    uses = sorted((_use(records, int(record)) for record in found), key=lambda use: use.call)
     if any(use.answer == "" and use.revision > counts.last_answered for use in uses):
-        return False  # a revision that no other answer shows
+        return False  # No other response has this revision.
     last = max(use.revision for use in uses if use.answer != READ)
     _, after, ranks, calls, ends = listed(records, known, first, ANSWERED, counts.operations)
     by_call = np.argsort(calls)
     by_end = np.argsort(ends)
-    highest: Any = np.minimum.accumulate((after - (ranks == WRITES))[by_call][::-1])[::-1]
+    before = np.where(ranks == WRITES, after - 1, after)
+    highest: Any = np.minimum.accumulate(before[by_call][::-1])[::-1]
     revisions = Revisions._make((calls[by_call], highest, ends[by_end], np.maximum.accumulate(after[by_end])))
     history = as_history([use for use in uses if use.answer != READ or use.revision < last], revisions)
     return search(Compactions(), history, limits).stuck is None
@@ -144,17 +158,17 @@ def _are_compactions_right(records: Records, known: Words, first: int, counts: C
 
 def _use(records: Records, operation: int) -> Use:
     slots = records.slots
-    request, call, answer, end = (int(slots[operation + each]) for each in OPERATION[:4])
+    request, call, response, end = (int(slots[operation + field]) for field in OPERATION[:4])
     if wanted := slots[request + REQUEST.range]:
         return Use(int(slots[wanted + WANTED.revision]), call, end, READ)
     revision = int(slots[slots[request + REQUEST.compact] + COMPACT.revision])
-    if slots[answer + ANSWER.error]:
+    if slots[response + ANSWER.error]:
         return Use(revision, call, NEVER, UNKNOWN)
-    return Use(revision, call, end, records.texts.bytes_of(slots[answer + ANSWER.client_error]).decode())
+    return Use(revision, call, end, records.texts.bytes_of(slots[response + ANSWER.client_error]).decode())
 
 
 def _order(counts: Counts, texts: int) -> Order:
-    """An order with room for all operations."""
+    """Return an empty order with capacity for all operations."""
     revisions = counts.last + 1
     return Order(
         writers=np.zeros(revisions, np.int64),
@@ -170,11 +184,11 @@ def _order(counts: Counts, texts: int) -> Order:
 
 
 def _store(counts: Counts, texts: int, leases: Any, granted: Any, keys: Sequence[int]) -> Store:
-    """An empty store with room for all changes. `keys` are in order, if there are ranges of them."""
-    ids, places = np.unique(leases, return_inverse=True)
+    """Return an empty store with capacity for all changes. `keys` are sorted, and needed only if ranges are read."""
+    ids, indices = np.unique(leases, return_inverse=True)
     exists = np.zeros(len(ids), np.int64)
     ranks = np.zeros(texts if len(keys) else 0, np.int64)
-    np.maximum.at(exists, places, granted)
+    np.maximum.at(exists, indices, granted)
     ranks[keys] = np.arange(len(keys))
     return Store(
         changes=np.zeros((2 * counts.steps + counts.events + 1, 7), np.int64),  # the end of a lease may undo each put

@@ -1,4 +1,9 @@
-"""The order of operations by the revisions in their answers."""
+"""Sorts the operations of a long history of etcd by the revisions in their responses, in compiled code.
+
+That order is the candidate for the linearization, as in ../order.py. `survey` first counts what the history contains, so that
+confirm.py can allocate the arrays. `arrange` then does a counting sort by revision, and `is_in_time` checks that the order
+respects real time. replay.py checks the responses themselves. records.py explains `slots`.
+"""
 
 from __future__ import annotations
 
@@ -24,25 +29,25 @@ from kubeproof.conformance.systems.etcd.histories.compiled.records import (
 from kubeproof.conformance.systems.etcd.histories.compiled.transactions import has_written
 
 IGNORED, UNANSWERED, ANSWERED, COMPACTION, UNUSUAL = range(5)
-"""Kinds of operations. The ignored ones say nothing, as failed reads."""
+"""The kinds of operations. Ignored ones, such as failed reads, tell nothing. Unusual ones are left to the Python checker."""
 
 
 class Counts(NamedTuple):
-    """What there is in a history."""
+    """The counts and extremes of a history, which determine the sizes of arrays and the guarantees that it exercises."""
 
     operations: int
-    """Those that are judged. Each is a record, as are the next two."""
+    """Operations that are checked. Each is a record, as are the next two."""
     stale_reads: int
     responses: int
     answered: int
-    """Operations whose answer has a revision."""
+    """Operations whose response has a revision."""
     first_end: int
     last_call: int
-    """Of these operations."""
+    """The earliest end and the latest call of these operations."""
     steps: int
     """Operations of transactions."""
     leases: int
-    """Grants and ends."""
+    """Grants and revocations."""
     ranges: int
     """Reads of more than one key."""
     past_reads: int
@@ -55,7 +60,7 @@ class Counts(NamedTuple):
     followed: int
     """Events that follow another one of their watch."""
     repeated: int
-    """Revisions that several watches show; `link_events` counts them."""
+    """Revisions that several watches deliver; `link_events` counts them."""
     headers: int
     """Responses with events and a revision."""
     previous: int
@@ -63,23 +68,25 @@ class Counts(NamedTuple):
     progress: int
     """Notifications of progress."""
     last_answered: int
-    """The last revision in an answer."""
+    """The highest revision in the response to an operation."""
     last: int
-    """The last revision at all."""
+    """The highest revision, including those of events."""
     unusual: int
 
 
 C = Counts(*range(len(Counts._fields)))
-"""Their places in an array."""
+"""The index of each count in an array."""
 
 
 class Order(NamedTuple):
-    """`writers` has the answered transaction that has made each revision.
+    """The operations of a history, indexed by revision.
 
-    `others` are the other operations that show a revision, or read its state: for revision `r` from `first[r]` to `first[r + 1]`.
-    `calls` is the latest call of an operation at each place, `ends` the earliest end. Two places belong to a revision: one for
-    its writer, and one for the others. `events` links what watches show of each revision, from `shown` on;
-    `unanswered` links the transactions without an answer, for each key from `changing` on.
+    - `writers` has the acknowledged transaction that has created each revision.
+    - `others` has the other operations that return or read revision `r`, from `first[r]` to `first[r + 1]`.
+    - `calls` has the latest call at each position, and `ends` the earliest end. The writer of revision `r` has the position `2
+      * r`, and the others have `2 * r + 1`.
+    - `events` has a linked list of watch events for each revision, whose head is in `shown`.
+    - `unanswered` has a linked list of transactions without a response for each key, whose head is in `changing`.
     """
 
     writers: Any
@@ -95,46 +102,51 @@ class Order(NamedTuple):
 
 @compiled
 def kind_of(slots: Any, known: Words, operation: int) -> int:
-    """The kind of an operation."""
+    """Return the kind of an operation."""
     request = slots[operation + OPERATION.request]
-    answer = slots[operation + OPERATION.answer]
+    response = slots[operation + OPERATION.answer]
     is_read = slots[request + REQUEST.range] != 0
-    if slots[request + REQUEST.type] == known.defragment or (slots[answer + ANSWER.error] and is_read):
+    if slots[request + REQUEST.type] == known.defragment or (slots[response + ANSWER.error] and is_read):
         return IGNORED
     if slots[request + REQUEST.compact]:
-        return COMPACTION if slots[answer + ANSWER.revision] < 1 else UNUSUAL
-    if slots[answer + ANSWER.error]:
+        return COMPACTION if slots[response + ANSWER.revision] < 1 else UNUSUAL
+    if slots[response + ANSWER.error]:
         return UNANSWERED
-    if slots[answer + ANSWER.revision] < 1 or slots[answer + ANSWER.client_error]:
+    if slots[response + ANSWER.revision] < 1 or slots[response + ANSWER.client_error]:
         return UNUSUAL
     if slots[request + REQUEST.txn]:
-        return ANSWERED if slots[answer + ANSWER.txn] else UNUSUAL
+        return ANSWERED if slots[response + ANSWER.txn] else UNUSUAL
     if is_read:
-        return ANSWERED if slots[answer + ANSWER.range] else UNUSUAL
+        return ANSWERED if slots[response + ANSWER.range] else UNUSUAL
     return ANSWERED if slots[request + REQUEST.lease_grant] or slots[request + REQUEST.lease_revoke] else UNUSUAL
 
 
 @compiled
 def survey(slots: Any, known: Words, operation: int, stale: int, watch: int, counts: Any, is_key: Any) -> None:
-    """Count what there is, and mark the texts that are keys."""
+    """Fill in the `Counts` of a history, and mark the strings that are keys."""
     while operation:
         kind = kind_of(slots, known, operation)
         if kind != IGNORED:
             request = slots[operation + OPERATION.request]
             answer = slots[operation + OPERATION.answer]
             counts[C.operations] += 1
-            counts[C.unusual] += kind == UNUSUAL
+            if kind == UNUSUAL:
+                counts[C.unusual] += 1
             if kind == ANSWERED:
                 call = slots[operation + OPERATION.call]
                 end = slots[operation + OPERATION.end]
                 is_first = counts[C.answered] == 0
                 counts[C.answered] += 1
-                counts[C.unusual] += end < call
+                if end < call:
+                    counts[C.unusual] += 1
                 counts[C.first_end] = end if is_first else min(counts[C.first_end], end)
                 counts[C.last_call] = call if is_first else max(counts[C.last_call], call)
-            counts[C.compactions] += kind == COMPACTION
-            counts[C.past_reads] += slots[slots[request + REQUEST.range] + RANGE.revision] != 0
-            counts[C.leases] += (slots[request + REQUEST.lease_grant] | slots[request + REQUEST.lease_revoke]) != 0
+            if kind == COMPACTION:
+                counts[C.compactions] += 1
+            if slots[slots[request + REQUEST.range] + RANGE.revision] != 0:
+                counts[C.past_reads] += 1
+            if (slots[request + REQUEST.lease_grant] | slots[request + REQUEST.lease_revoke]) != 0:
+                counts[C.leases] += 1
             counts[C.last_answered] = max(counts[C.last_answered], slots[answer + ANSWER.revision])
             _count_steps(slots, slots[request + REQUEST.txn], counts, is_key)
             _count_range(slots, slots[request + REQUEST.range], counts, is_key)
@@ -143,7 +155,8 @@ def survey(slots: Any, known: Words, operation: int, stale: int, watch: int, cou
         kind = kind_of(slots, known, stale)
         if kind != IGNORED:
             counts[C.stale_reads] += 1
-            counts[C.unusual] += kind != ANSWERED or slots[stale + OPERATION.end] < slots[stale + OPERATION.call]
+            if kind != ANSWERED or slots[stale + OPERATION.end] < slots[stale + OPERATION.call]:
+                counts[C.unusual] += 1
             _count_range(slots, slots[slots[stale + OPERATION.request] + REQUEST.range], counts, is_key)
         stale = slots[stale]
     counts[C.last] = counts[C.last_answered]
@@ -151,25 +164,34 @@ def survey(slots: Any, known: Words, operation: int, stale: int, watch: int, cou
         request = slots[watch + WATCH.request]
         before = counts[C.events]
         first = slots[request + WATCH_REQUEST.revision]
-        counts[C.unusual] += first < 0 or slots[watch + WATCH.created] != 0 or slots[request + WATCH_REQUEST.end] != 0
+        if first < 0 or slots[watch + WATCH.created] != 0 or slots[request + WATCH_REQUEST.end] != 0:
+            counts[C.unusual] += 1
         is_selective = slots[request + WATCH_REQUEST.key] != 0 or not slots[request + WATCH_REQUEST.with_prefix]
         response = slots[watch + WATCH.responses]
         is_resumed = first != 0
         while response:
             counts[C.responses] += 1
-            counts[C.unusual] += slots[response + RESPONSE.revision] < slots[response + RESPONSE.is_progress_notify]
+            # No revision may be negative, and that of a progress notification must be at least 1.
+            if slots[response + RESPONSE.revision] < slots[response + RESPONSE.is_progress_notify]:
+                counts[C.unusual] += 1
             counts[C.progress] += slots[response + RESPONSE.is_progress_notify]
             event = slots[response + RESPONSE.events]
-            counts[C.headers] += event != 0 and slots[response + RESPONSE.revision] != 0
+            if event != 0 and slots[response + RESPONSE.revision] != 0:
+                counts[C.headers] += 1
             while event:
-                counts[C.followed] += counts[C.events] > before
+                if counts[C.events] > before:
+                    counts[C.followed] += 1
                 counts[C.events] += 1
-                counts[C.selected] += is_selective
-                counts[C.resumed] += is_resumed
-                counts[C.previous] += slots[event + EVENT.prev_value] != 0
+                if is_selective:
+                    counts[C.selected] += 1
+                if is_resumed:
+                    counts[C.resumed] += 1
+                if slots[event + EVENT.prev_value] != 0:
+                    counts[C.previous] += 1
                 is_key[slots[event + EVENT.key]] = True
                 type_ = slots[event + EVENT.type]
-                counts[C.unusual] += slots[event + EVENT.revision] < 1 or type_ not in (0, known.put, known.delete)
+                if slots[event + EVENT.revision] < 1 or type_ not in (0, known.put, known.delete):
+                    counts[C.unusual] += 1
                 counts[C.last] = max(counts[C.last], slots[event + EVENT.revision])
                 event = slots[event]
             response = slots[response]
@@ -182,8 +204,10 @@ def _count_steps(slots: Any, txn: int, counts: Any, is_key: Any) -> None:
         step = slots[txn + field]
         while step:
             counts[C.steps] += 1
-            counts[C.unusual] += (slots[step + STEP.put] | slots[step + STEP.delete] | slots[step + STEP.range]) == 0
-            counts[C.unusual] += slots[slots[step + STEP.range] + RANGE.revision] != 0
+            if (slots[step + STEP.put] | slots[step + STEP.delete] | slots[step + STEP.range]) == 0:
+                counts[C.unusual] += 1
+            if slots[slots[step + STEP.range] + RANGE.revision] != 0:
+                counts[C.unusual] += 1
             is_key[slots[slots[step + STEP.put] + PUT.key]] = is_key[slots[slots[step + STEP.delete] + DELETE.key]] = True
             _count_range(slots, slots[step + STEP.range], counts, is_key)
             step = slots[step]
@@ -191,7 +215,8 @@ def _count_steps(slots: Any, txn: int, counts: Any, is_key: Any) -> None:
 
 @compiled
 def _count_range(slots: Any, wanted: int, counts: Any, is_key: Any) -> None:
-    counts[C.ranges] += slots[wanted + RANGE.end] != 0
+    if slots[wanted + RANGE.end] != 0:
+        counts[C.ranges] += 1
     is_key[slots[wanted + RANGE.start]] = is_key[slots[wanted + RANGE.end]] = True
 
 
@@ -206,11 +231,11 @@ def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, 
     last = len(order.writers) - 1
     count = 0
     unanswered = 0
-    twice = last + 1
+    first_duplicate = last + 1
     while operation:
         kind = kind_of(slots, known, operation)
         request = slots[operation + OPERATION.request]
-        answer = slots[operation + OPERATION.answer]
+        response = slots[operation + OPERATION.answer]
         lease = slots[request + REQUEST.lease_grant] or slots[request + REQUEST.lease_revoke]
         if kind != IGNORED and lease:
             leases[count] = slots[lease + LEASE.lease_id]
@@ -219,29 +244,31 @@ def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, 
         if kind == UNANSWERED:
             unanswered = _link(slots, known, operation, slots[request + REQUEST.txn], order, unanswered)
         elif kind == ANSWERED:
-            revision = slots[answer + ANSWER.revision]
+            revision = slots[response + ANSWER.revision]
             txn = slots[request + REQUEST.txn]
-            is_write = txn != 0 and has_written(slots, known, txn, slots[answer + ANSWER.txn])
+            is_write = txn != 0 and has_written(slots, known, txn, slots[response + ANSWER.txn])
             if is_write and order.writers[revision] == 0:
                 order.writers[revision] = operation
             else:
-                twice = min(twice, revision) if is_write else twice
+                if is_write:
+                    first_duplicate = min(first_duplicate, revision)
                 read_at = _read_revision(slots, request, revision)
                 if not 0 < read_at <= revision:
                     return 0
                 order.first[read_at + 1] += 1
-            place = 2 * revision + (not is_write)
-            order.calls[place] = max(order.calls[place], slots[operation + OPERATION.call])
-            order.ends[place] = min(order.ends[place], slots[operation + OPERATION.end])
+            position = 2 * revision if is_write else 2 * revision + 1
+            order.calls[position] = max(order.calls[position], slots[operation + OPERATION.call])
+            order.ends[position] = min(order.ends[position], slots[operation + OPERATION.end])
         operation = slots[operation]
     while stale:
         if kind_of(slots, known, stale) != IGNORED:
-            shown = slots[slots[stale + OPERATION.answer] + ANSWER.revision]
-            revision = _read_revision(slots, slots[stale + OPERATION.request], shown)
-            if not 0 < revision <= min(shown, last):
+            returned = slots[slots[stale + OPERATION.answer] + ANSWER.revision]
+            revision = _read_revision(slots, slots[stale + OPERATION.request], returned)
+            if not 0 < revision <= min(returned, last):
                 return 0
             order.first[revision + 1] += 1
         stale = slots[stale]
+    # This is a counting sort: counts become offsets, filling advances these, and then they are shifted back.
     for revision in range(last + 1):
         order.first[revision + 1] += order.first[revision]
     _fill(slots, known, first_operation, order, False)
@@ -249,37 +276,40 @@ def arrange(slots: Any, known: Words, operation: int, stale: int, order: Order, 
     for revision in range(last + 1, 0, -1):
         order.first[revision] = order.first[revision - 1]
     order.first[0] = 0
-    return twice
+    return first_duplicate
 
 
 @compiled
 def is_in_time(order: Order) -> bool:
-    """Whether no operation had returned before one that precedes it was called. Makes `ends` those of all from a place on."""
-    for place in range(len(order.ends) - 2, -1, -1):
-        if order.calls[place] > order.ends[place + 1]:
+    """Return whether no operation had returned before an earlier one in the order was called.
+
+    Afterwards, `order.ends` has the earliest end of all operations from each position on.
+    """
+    for position in range(len(order.ends) - 2, -1, -1):
+        if order.calls[position] > order.ends[position + 1]:
             return False
-        order.ends[place] = min(order.ends[place], order.ends[place + 1])
+        order.ends[position] = min(order.ends[position], order.ends[position + 1])
     return True
 
 
 @compiled
-def _read_revision(slots: Any, request: int, shown: int) -> int:
-    """The revision whose state an answer is about."""
+def _read_revision(slots: Any, request: int, returned: int) -> int:
+    """Return the revision whose state a response reflects."""
     wanted = slots[request + REQUEST.range]
-    return slots[wanted + RANGE.revision] if wanted and slots[wanted + RANGE.revision] else shown
+    return slots[wanted + RANGE.revision] if wanted and slots[wanted + RANGE.revision] else returned
 
 
 @compiled
 def _fill(slots: Any, known: Words, operation: int, order: Order, is_stale: bool) -> None:
-    """Enter all operations that are no writers. `first` moves on with each."""
+    """Write all operations except the writers to `order.others`. Each advances the offset of its revision in `order.first`."""
     while operation:
         request = slots[operation + OPERATION.request]
-        answer = slots[operation + OPERATION.answer]
-        revision = slots[answer + ANSWER.revision]
+        response = slots[operation + OPERATION.answer]
+        revision = slots[response + ANSWER.revision]
         if kind_of(slots, known, operation) == ANSWERED and (is_stale or order.writers[revision] != operation):
-            at = _read_revision(slots, request, revision)
-            order.others[order.first[at]] = operation
-            order.first[at] += 1
+            read_at = _read_revision(slots, request, revision)
+            order.others[order.first[read_at]] = operation
+            order.first[read_at] += 1
         operation = slots[operation]
 
 
@@ -294,7 +324,8 @@ def _link(slots: Any, known: Words, operation: int, txn: int, order: Order, coun
                 key = slots[slots[step + STEP.delete] + DELETE.key]
             if slots[step + STEP.type] != known.range:
                 count += 1
-                order.unanswered[count, 0], order.unanswered[count, 1] = operation, order.changing[key]
+                order.unanswered[count, 0] = operation
+                order.unanswered[count, 1] = order.changing[key]
                 order.changing[key] = count
             step = slots[step]
     return count
@@ -302,9 +333,9 @@ def _link(slots: Any, known: Words, operation: int, txn: int, order: Order, coun
 
 @compiled
 def link_events(slots: Any, watch: int, order: Order, last: Any) -> int:
-    """Link what watches show of each revision, the first watch first. `last` has room for the last link of each revision.
+    """Build the list of events of each revision, in the order of the watches. `last` is work space for the tails.
 
-    Returns the number of events that are the first of their watch at a revision that an earlier watch shows.
+    Returns how often a watch delivers a revision that an earlier watch has delivered, too.
     """
     count = repeated = 0
     while watch:
@@ -316,7 +347,8 @@ def link_events(slots: Any, watch: int, order: Order, last: Any) -> int:
                 revision = slots[event + EVENT.revision]
                 count += 1
                 order.events[count, 0] = event
-                repeated += 0 < last[revision] <= before
+                if 0 < last[revision] <= before:
+                    repeated += 1
                 if last[revision]:
                     order.events[last[revision], 1] = count
                 else:

@@ -1,4 +1,12 @@
-"""The slots of requests, answers and watches in their records, and the texts that have a meaning."""
+"""The field offsets with which compiled code reads a parsed history of etcd.
+
+numba cannot use the Python objects of ../operations.py and ../watching.py. So ../records stores each as a *record*: consecutive
+integers in one large array, `slots`. A reference to a record is its index, and 0 means None. Strings are interned as numbers.
+
+    operation.request.txn    is    slots[slots[operation + OPERATION.request] + REQUEST.txn]
+
+Lists are linked, and `slots[operation]` is the next operation. This module also sets up the compiler for this folder.
+"""
 
 from __future__ import annotations
 
@@ -21,30 +29,32 @@ compiler = Compiler(
 )
 compiled: Any = compiler(_nrt=False)
 
-OPERATION, REQUEST, ANSWER = (slots(each) for each in (operations.Operation, operations.Request, operations.Answer))
-TXN, CONDITION, STEP, RANGE, PUT, DELETE, LEASE, COMPACT = (
-    slots(each)
-    for each in (
-        operations.Txn,
-        operations.Condition,
-        operations.Step,
-        operations.Range,
-        operations.Put,
-        operations.Delete,
-        operations.Lease,
-        operations.Compact,
-    )
-)
-TXN_ANSWER, RESULT, PAIR, VALUE = (
-    slots(each) for each in (operations.TxnAnswer, operations.Result, operations.Pair, operations.Value)
-)
-WATCH, WATCH_REQUEST, RESPONSE, EVENT, PREVIOUS = (
-    slots(each) for each in (watching.Watch, watching.WatchRequest, watching.Response, watching.Event, watching.Previous)
-)
+OPERATION = slots(operations.Operation)
+REQUEST = slots(operations.Request)
+TXN = slots(operations.Txn)
+CONDITION = slots(operations.Condition)
+STEP = slots(operations.Step)
+RANGE = slots(operations.Range)
+PUT = slots(operations.Put)
+DELETE = slots(operations.Delete)
+LEASE = slots(operations.Lease)
+COMPACT = slots(operations.Compact)
+
+ANSWER = slots(operations.Answer)
+TXN_ANSWER = slots(operations.TxnAnswer)
+RESULT = slots(operations.Result)
+PAIR = slots(operations.Pair)
+VALUE = slots(operations.Value)
+
+WATCH = slots(watching.Watch)
+WATCH_REQUEST = slots(watching.WatchRequest)
+RESPONSE = slots(watching.Response)
+EVENT = slots(watching.Event)
+PREVIOUS = slots(watching.Previous)
 
 
 class Words(NamedTuple):
-    """The numbers of the texts that have a meaning."""
+    """The numbers of the interned strings that compiled code compares with, such as the types of operations."""
 
     put: int
     delete: int

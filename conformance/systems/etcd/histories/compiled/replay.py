@@ -1,4 +1,9 @@
-"""Repeats a history revision by revision, and compares each answer with the store."""
+"""Replays a long history of etcd revision by revision on a model of the store, and checks each response, in compiled code.
+
+For each revision it applies the write, and then checks the reads. If no acknowledged write has created the revision, it looks
+for a revoked lease or a request without a response that fits the watch events. Unlike ../order.py it never backtracks: what it
+cannot explain becomes a *doubt* for the Python checker. confirm.py is the caller, and records.py explains `slots`.
+"""
 
 from __future__ import annotations
 
@@ -31,17 +36,18 @@ from kubeproof.conformance.systems.etcd.histories.compiled.store import (
 from kubeproof.conformance.systems.etcd.histories.compiled.transactions import can_have_made, run
 
 NO_LEASE, GRANTED, ENDED = range(3)
-"""Whether a lease exists. Both its grant and its end may show the same revision, so that the end may come first here."""
+"""The states of a lease. Its grant and its revocation may return the same revision, so the revocation may come first here."""
 TAKEN = np.iinfo(np.int64).min
-"""The end of a request without an answer once it has taken effect: it cannot do so again."""
+"""Overwrites the end time of a request without a response once it has taken effect, since it cannot do so again."""
 
 
 class Doubts(NamedTuple):
     """What a replay could not confirm, but need not be wrong.
 
-    `revisions` counts those for which it has found no request, and `keys` marks what watches show of them. `reads` are of past
-    states, with their number before them. Those that may be stale begin at the record `stale`. `unrequested` counts
-    the revisions behind the last answer for which it has found no request.
+    - `revisions` counts the revisions for which no request was found, and `keys` marks the keys of their events.
+    - `unrequested` counts such revisions after the last response.
+    - `reads` has the number of mismatching reads of past states, followed by these reads.
+    - `stale` is the record at which the serializable reads start.
     """
 
     revisions: Any
@@ -55,17 +61,18 @@ class Doubts(NamedTuple):
 def replay(
     slots: Any, words: Any, known: Words, store: Store, order: Order, first: int, last: int, last_answered: int, doubts: Doubts
 ) -> int:
-    """Repeat the history from a revision to before another. Returns the first operation whose answer is wrong, or 0."""
+    """Replay the revisions from `first` to before `last`. Returns the first operation whose response is wrong, or 0."""
     for revision in range(first, last):
         store.first[revision] = store.used[0]
         writer = order.writers[revision]
         if writer:
             txn = slots[slots[writer + OPERATION.request] + REQUEST.txn]
-            answer = slots[writer + OPERATION.answer]
-            if revision == 1 or not run(slots, words, known, store, txn, slots[answer + ANSWER.txn], revision):
+            response = slots[writer + OPERATION.answer]
+            if revision == 1 or not run(slots, words, known, store, txn, slots[response + ANSWER.txn], revision):
                 return writer  # the first revision is that of the empty store
         elif revision > last_answered:
-            doubts.unrequested[0] += not _fill(slots, words, known, store, order, revision)
+            if not _fill(slots, words, known, store, order, revision):
+                doubts.unrequested[0] += 1
         elif revision > 1 and not _fill(slots, words, known, store, order, revision):
             doubts.revisions[0] += 1
             _take_events(slots, known, store, order, revision)
@@ -75,6 +82,7 @@ def replay(
             operation = order.others[at]
             wanted = slots[slots[operation + OPERATION.request] + REQUEST.range]
             if not _has_changed_nothing(slots, words, known, store, operation, revision):
+                # A wrong read of a past revision, or a serializable one, does not violate linearizability.
                 if not slots[wanted + RANGE.revision] and not 0 < doubts.stale <= operation:
                     return operation
                 doubts.reads[doubts.reads[0] + 1] = operation
@@ -85,14 +93,17 @@ def replay(
 
 @compiled
 def _has_changed_nothing(slots: Any, words: Any, known: Words, store: Store, operation: int, revision: int) -> bool:
-    """Whether an answer is right that shows the state of this revision. The writer of the revision may be a lease that ended."""
+    """Return whether an operation agrees with the state of this revision, and changes no key.
+
+    If it is the revocation that has created the revision, the keys of its lease are deleted already.
+    """
     request = slots[operation + OPERATION.request]
-    answer = slots[operation + OPERATION.answer]
+    response = slots[operation + OPERATION.answer]
     if slots[request + REQUEST.range]:
-        return is_right(slots, words, store, slots[request + REQUEST.range], slots[answer + ANSWER.range], known.end)
+        return is_right(slots, words, store, slots[request + REQUEST.range], slots[response + ANSWER.range], known.end)
     changes = store.used[0]
     if slots[request + REQUEST.txn]:
-        if not run(slots, words, known, store, slots[request + REQUEST.txn], slots[answer + ANSWER.txn], revision):
+        if not run(slots, words, known, store, slots[request + REQUEST.txn], slots[response + ANSWER.txn], revision):
             return False
     elif slots[request + REQUEST.lease_grant]:
         lease = lease_of(store, slots[slots[request + REQUEST.lease_grant] + LEASE.lease_id])
@@ -106,7 +117,7 @@ def _has_changed_nothing(slots: Any, words: Any, known: Words, store: Store, ope
 
 @compiled
 def follow(slots: Any, words: Any, known: Words, store: Store, order: Order) -> None:
-    """Take what watches show, and else what answers say, whether it is possible or not."""
+    """Build a store from what watches deliver, or else from what responses claim, whether that is possible or not."""
     store.granted[:] = GRANTED
     for revision in range(1, len(order.writers)):
         store.first[revision] = store.used[0]
@@ -120,19 +131,19 @@ def follow(slots: Any, words: Any, known: Words, store: Store, order: Order) -> 
     store.first[len(order.writers)] = store.used[0]
 
 
-# ---- revisions that no answered transaction has made
+# ---- revisions without an acknowledged write
 
 
 @compiled
 def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revision: int) -> bool:
-    """Find what has made a revision: the end of a lease, or a transaction without an answer that does what watches show."""
+    """Apply a revocation, or a transaction without a response, that explains a revision. Returns whether there is one."""
     latest_call = order.ends[2 * revision + 1]
     event = order.shown[revision]
     for at in range(order.first[revision], order.first[revision + 1]):
         operation = order.others[at]
-        end = slots[slots[operation + OPERATION.request] + REQUEST.lease_revoke]
-        if end and slots[operation + OPERATION.call] <= latest_call:
-            lease = lease_of(store, slots[end + LEASE.lease_id])
+        revoke = slots[slots[operation + OPERATION.request] + REQUEST.lease_revoke]
+        if revoke and slots[operation + OPERATION.call] <= latest_call:
+            lease = lease_of(store, slots[revoke + LEASE.lease_id])
             if _are_leased(slots, known, store, order, event, lease) and end_lease(store, lease, revision):
                 order.calls[2 * revision] = slots[operation + OPERATION.call]
                 return True
@@ -144,6 +155,7 @@ def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revi
     while number:
         operation, following = order.unanswered[number]
         if slots[operation + OPERATION.end] == TAKEN:
+            # This request is used up, so it is unlinked from the list.
             if before:
                 order.unanswered[before, 1] = following
             else:
@@ -162,7 +174,7 @@ def _fill(slots: Any, words: Any, known: Words, store: Store, order: Order, revi
 
 @compiled
 def _are_leased(slots: Any, known: Words, store: Store, order: Order, number: int, lease: int) -> bool:
-    """Whether all these events are deletions of keys with a lease."""
+    """Return whether all events of a list delete keys that have this lease."""
     while number:
         event = order.events[number, 0]
         change = store.changes[store.latest[slots[event + EVENT.key]]]
@@ -174,7 +186,7 @@ def _are_leased(slots: Any, known: Words, store: Store, order: Order, number: in
 
 @compiled
 def _take_events(slots: Any, known: Words, store: Store, order: Order, revision: int) -> None:
-    """Take what watches show of a revision, whatever has made it."""
+    """Apply the watch events of a revision to the store, whichever request has caused them."""
     number = order.shown[revision]
     while number:
         event = order.events[number, 0]
