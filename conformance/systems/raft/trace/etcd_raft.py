@@ -1,7 +1,10 @@
-"""The trace that etcd-io/raft writes when it is built with the tag `with_tla`, as a Run (etcd state_trace.go).
+"""Reads the trace that etcd-io/raft writes when it is built with the tag `with_tla` (etcd state_trace.go).
 
-One JSON object a line; lines without `"tag":"trace"` are other records of the log, and unknown fields are ignored, as by the
-original's own validator. Ids are decimal text, "0" is none.
+Each record is converted into one of kubeproof's own Raft events (`raft_events`), so that `kubeproof check` can use the same
+checker as for simulations. The structs below mirror etcd's JSON.
+
+There is one JSON object on each line. Lines without `"tag":"trace"` are other log records. Unknown fields are ignored, as by
+etcd's own validator. Ids are decimal strings, and "0" means none.
 """
 
 from __future__ import annotations
@@ -126,9 +129,9 @@ _EXCHANGES: dict[tuple[str, MessageType], type[events.Send] | type[events.Receiv
 
 
 class EtcdRaftReader:
-    """Reads such a trace as events of a Run. InvalidInput names line and field of whatever is not one.
+    """Reads etcd's trace as Raft events. For a malformed record it raises InvalidInput with the line and field.
 
-    `times` are those of the events so far.
+    `times` has the timestamps of the events so far.
     """
 
     def __init__(self, path: str, blocks: Iterator[bytes]) -> None:
@@ -138,13 +141,13 @@ class EtcdRaftReader:
         self.times = Times()
 
     def blocks(self) -> Iterator[tuple[int, list[events.Event | None]]]:
-        """The number of a line, and the events from that line on, one a line (None: no event)."""
+        """Yield batches as (first line number, events), with None for each line that has no event."""
         for block in self._blocks:
             for first, records in self._records.decode(block):
                 yield from self._events(first, records)
 
     def _events(self, first: int, records: list[Record | None]) -> Iterator[tuple[int, list[events.Event | None]]]:
-        """Events from the line `first` on; those before a line at fault come before its InvalidInput."""
+        """Convert the records from line `first` on. Those before a malformed line are yielded before its error is raised."""
         converted: list[events.Event | None] = []
         try:
             for number, record in enumerate(records, first):
@@ -167,7 +170,7 @@ class EtcdRaftReader:
 
 
 class _RecordDecoder(LineDecoder[Record]):
-    """In other records of the log the same fields may hold anything."""
+    """A decoder that skips other log records, in which the same field names may have any type."""
 
     def decode_line(self, line: bytes, number: int) -> Record | None:
         try:
@@ -179,7 +182,7 @@ class _RecordDecoder(LineDecoder[Record]):
 
 
 def _is_other_record(line: bytes) -> bool:
-    """Whether all objects in the line are whole, and no events. There may be text behind them."""
+    """Return whether all JSON objects in the line are complete, and none is a trace event. Text may follow them."""
     text = line.decode(errors="replace")
     at = 0
     try:
@@ -196,7 +199,7 @@ _any_json = JSONDecoder()
 
 
 class _NotOfThisFormat(Exception):
-    """What a kind of event needs is not there, or is what the library never writes."""
+    """Raised when an event lacks a field that its kind needs, or has a value that the library never writes."""
 
 
 def _converted(event: TracingEvent) -> events.Event:
@@ -223,7 +226,7 @@ def _converted(event: TracingEvent) -> events.Event:
             return events.ApplyConfChange(
                 actor=actor, state=state, args=events.ApplyConfChangeArgs(voters=_voters(change.newconf, "event.prop.cc.newconf"))
             )
-        changes = tuple([_change(each) for each in change.changes])
+        changes = tuple([_change(single) for single in change.changes])
         return events.ChangeConf(actor=actor, state=state, args=events.ChangeConfArgs(changes=changes))
     if event.msg is None:
         raise _NotOfThisFormat(f"event.msg: expected an object in an event {name}")
@@ -235,8 +238,8 @@ def _converted(event: TracingEvent) -> events.Event:
 
 
 def _message(message: Message) -> events.Message:
-    """A snapshot's index stands in `entries`; index and log_term are not there."""
-    snapshot = message.type == "MsgSnap"
+    """Convert a message. For a snapshot, etcd puts its index into `entries`, and omits `index` and `log_term`."""
+    is_snapshot = message.type == "MsgSnap"
     return events.Message(
         type=message.type,
         from_=_known_id(message.from_, "event.msg.from"),
@@ -244,9 +247,9 @@ def _message(message: Message) -> events.Message:
         term=message.term,
         log_term=message.log_term,
         index=message.index,
-        entry_count=0 if snapshot else message.entries,
+        entry_count=0 if is_snapshot else message.entries,
         commit=message.commit,
-        snapshot=events.Snapshot(index=message.entries) if snapshot else None,
+        snapshot=events.Snapshot(index=message.entries) if is_snapshot else None,
         reject=message.reject,
         reject_hint=message.reject_hint,
     )
@@ -258,7 +261,7 @@ def _change(change: Change) -> events.Change:
 
 @lru_cache(maxsize=1 << 12)
 def _id(text: str, field: str) -> str:
-    """An id, "" for none."""
+    """Validate an id, which is a uint64 without leading zeros. Return "" for "0", which means none."""
     if not (text.isascii() and text.isdigit() and len(text) <= 20 and str(int(text)) == text and int(text) < 1 << 64):
         raise _NotOfThisFormat(f"{field}: expected the id of a node as decimal text, got {text[:30]!r}")
     return "" if text == "0" else text
@@ -272,12 +275,13 @@ def _known_id(text: str, field: str) -> str:
 
 
 def _voters(ids: tuple[str, ...], field: str) -> tuple[str, ...]:
+    """Validate a list of voters. Every event repeats it, so the result is cached unless the list is unusually long."""
     return _usual_voters(ids, field) if len(ids) < 20 else _all_known(ids, field)
 
 
 def _all_known(ids: tuple[str, ...], field: str) -> tuple[str, ...]:
-    for each in ids:
-        _known_id(each, field)
+    for id_ in ids:
+        _known_id(id_, field)
     return ids
 
 

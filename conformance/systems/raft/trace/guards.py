@@ -1,8 +1,11 @@
-"""The guards of the specifications in models/ that a run is seen to break, chapter by chapter.
+"""Links the violations that the Raft trace checker finds to the formal specifications in models/.
 
-A rule names a guard where what it finds shows that the guard does not hold, so that the event is no step of that action; messages
-that a guard asks for are those that the node has received. These are names only: the checker shares no code with the
-specifications.
+A guard is a precondition of an action in a specification. For example, the action `grant_vote` of the specification `raft` has
+the guard `up_to_date`. If a violation proves that a guard is false, the rule attaches one of these constants, so that the
+result can name the precondition that the implementation has broken. A message that a guard requires must have been received by
+the node.
+
+These are only names: the checker shares no code with the specifications.
 """
 
 from __future__ import annotations
@@ -19,7 +22,7 @@ class Guard(NamedTuple):
 
 
 class QuorumGuards(NamedTuple):
-    """What fails where a quorum is lacking: of a simple configuration, or of a half of a joint one."""
+    """The guards that fail without a quorum: in a simple configuration, or in either half of a joint one."""
 
     simple: Guard
     incoming: Guard
@@ -27,7 +30,7 @@ class QuorumGuards(NamedTuple):
 
 
 class ProposalGuards(NamedTuple):
-    """What fails where a membership change is taken by another node than the leader, or while another one is pending."""
+    """The guards that fail if a node accepts a membership change without being leader, or while another is pending."""
 
     is_leader: Guard
     none_pending: Guard

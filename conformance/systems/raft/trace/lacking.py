@@ -1,4 +1,8 @@
-"""What a trace must contain for each property. Without it, the property can neither hold nor be violated."""
+"""Finds the Raft properties that a trace has not exercised, so that they are not reported as holding.
+
+For example, a trace without a restart says nothing about durability. `RaftChecker` lists such properties as not checked, each
+with the reason from the table below.
+"""
 
 from __future__ import annotations
 
@@ -7,10 +11,11 @@ from kubeproof.conformance.systems.raft.trace.cluster import Cluster
 
 
 def lacking_in(cluster: Cluster, *, tells_panics: bool) -> dict[str, str]:
-    """The ids of the properties that the events so far could not have violated, each with what they lack."""
+    """Return the ids of the properties that the events so far could not have violated, each with what is missing."""
     sent = {kind for kind, _, _ in cluster.last_sent}
     has_ready = any(node.storage.readys for node in cluster.nodes.values())
     appliers = sum(1 for node in cluster.nodes.values() if node.applied)
+    # Each row has a condition, the reason to report if it is false, and the properties that need it.
     needs = (
         (cluster.has_campaign, "no election", (properties.MONOTONE_TERM, properties.CONFIG_CHANGE, properties.NO_PANIC)),
         (
@@ -44,4 +49,9 @@ def lacking_in(cluster: Cluster, *, tells_panics: bool) -> dict[str, str]:
         (cluster.reads_answered, "no served read", (properties.READS_ARE_LINEARIZABLE,)),
         (tells_panics, "no panics in this format", (properties.NO_PANIC,)),
     )
-    return {each.id: lacking for is_met, lacking, needy in needs if not is_met for each in needy}
+    unchecked = {}
+    for is_met, reason, dependents in needs:
+        if not is_met:
+            for dependent in dependents:
+                unchecked[dependent.id] = reason
+    return unchecked

@@ -1,4 +1,9 @@
-"""What all checkers of Raft know of a cluster: who led which term, who voted for whom, and what is committed."""
+"""The global history that every Raft trace checker keeps: each term's leader, all votes, and the committed log.
+
+Raft's safety properties span nodes and time, so no single node's state can reveal a violation. The `Ledger` remembers these
+facts, each with its line in the trace as evidence. `Ledger.commit` checks State Machine Safety and Leader Completeness for
+every new commit. The checkers in trace/, paper/ and facts/ each extend this class.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,7 @@ class Reign:
         self.line = line
 
     def evidence(self) -> Evidence:
-        """When it began."""
+        """Return the line of the election, as evidence."""
         return Evidence(self.line, f"node {self.leader} becomes leader of term {self.term}, last index {self.elected.last}")
 
 
@@ -44,7 +49,10 @@ class CommittedIn(NamedTuple):
 
 
 class AskedRead(NamedTuple):
-    """A read: its node, the term that this one leads at that moment, and the highest index that is applied anywhere by then."""
+    """A read that was requested at `node`, which then was leader of the term `leads`, if any.
+
+    It must observe the entries up to `least`, the highest index that was applied anywhere by then.
+    """
 
     node: str
     leads: int | None
@@ -54,7 +62,7 @@ class AskedRead(NamedTuple):
 
 
 class Ledger:
-    """`line` is that of the event at hand, `assumptions` counts the facts that the source leaves out."""
+    """The cluster's history. `line` is that of the current event; `assumptions` counts what the trace has omitted."""
 
     def __init__(self) -> None:
         self.line = 0
@@ -79,7 +87,7 @@ class Ledger:
     # ---- logs from before the trace
 
     def stored_before(self, node: str, index: int) -> Log:
-        """The log of a node whose first start has a snapshot of `index`: that of the others, as far as it is known."""
+        """Return the log of a node that first starts from a snapshot of `index`. It is assumed to match the other nodes'."""
         if index == 0:
             return self.empty
         self.assumptions += 1
@@ -93,7 +101,7 @@ class Ledger:
         return self.committed
 
     def origin(self, index: int) -> Log:
-        """So many entries from before the trace, which are the same on every node that has them."""
+        """Return a log of `index` entries from before the trace, which are the same on every node that has them."""
         if self._origin is None:
             self._origin = Segment(self.empty.segment, 1, None)
         self._origin.last = max(index, self._origin.last)
@@ -102,18 +110,18 @@ class Ledger:
     # ---- leaders
 
     def add_reign(self, reign: Reign) -> None:
-        """A node has become leader."""
+        """Record that a node has become leader."""
         if reign.term not in self.reigns:
             insort(self._terms, reign.term)
         self.reigns[reign.term] = reign
 
     def elected(self, term: int) -> Evidence | None:
-        """Where the leader of a term was elected."""
+        """Return the line on which the leader of a term was elected, as evidence."""
         reign = self.reigns.get(term)
         return None if reign is None else reign.evidence()
 
     def leader_log(self, term: int) -> Log:
-        """The log of the leader of a term."""
+        """Return the log of the leader of a term."""
         reign = self.reigns.get(term)
         if reign is None:
             raise CannotBeJudged(
@@ -124,20 +132,20 @@ class Ledger:
     # ---- commitment
 
     def committed_before(self, term: int) -> CommittedIn | None:
-        """The highest index that was committed in an earlier term."""
+        """Return the highest commit of any earlier term."""
         at = bisect_left(self._committed_in, (term,))
         return self._committed_in[at - 1] if at else None
 
     def has_commit_by_leader(self) -> bool:
-        """Whether a leader of the trace has committed an entry. Those of the bootstrap are committed without one."""
-        return any(each.term in self.reigns for each in self._committed_in)
+        """Return whether a leader in the trace has committed an entry. Those of the bootstrap are committed without one."""
+        return any(commit.term in self.reigns for commit in self._committed_in)
 
     def last_committed(self) -> Evidence | None:
-        """Where the last entry was committed."""
+        """Return the line on which the last entry was committed, as evidence."""
         return _commit_evidence(self._committed_in[-1]) if self._committed_in else None
 
     def commit(self, node: Replica, index: int, term: int, field: str = "state.commit") -> None:
-        """A node knows that its entries up to `index` are committed, by the leader of `term`."""
+        """Record that a node treats its entries up to `index` as committed in `term`, and check that against the history."""
         log = node.log if index == node.log.last else node.log.at(index)
         if index <= self.committed.last:
             if self.committed.at(index) != log:
@@ -147,6 +155,7 @@ class Ledger:
             raise self._different_entries(node, log, field)
         self.committed = log
         by = new_tuple(CommittedIn, (term, index, self.line, node.id))
+        # The usual case: the same term commits further, and there is no later leader whose log must be checked.
         if self._committed_in and self._committed_in[-1].term == term and not (self._terms and self._terms[-1] > term):
             self._committed_in[-1] = by
             return
@@ -157,19 +166,19 @@ class Ledger:
         self._committed_in.append(by)
 
     def require_completeness(self, reign: Reign, committed: Log, by: CommittedIn) -> None:
-        """A leader's log has what was committed in an earlier term."""
+        """Require that a leader was elected with all entries that were committed in an earlier term."""
         if not reign.elected.has_prefix(committed):
-            lacks = f"the leader of term {reign.term} lacks an entry that was committed in term {by.term}"
-            seen = f"other entries, or last index {reign.elected.last}"
+            reason = f"the leader of term {reign.term} lacks an entry that was committed in term {by.term}"
+            got = f"other entries, or last index {reign.elected.last}"
             evidence = (reign.evidence(), _commit_evidence(by))
             expected = f"entry {committed.last} of term {committed.last_term()}"
-            raise Violation(LEADER_COMPLETENESS, reign.leader, lacks, "log", expected, seen, evidence)
+            raise Violation(LEADER_COMPLETENESS, reign.leader, reason, "log", expected, got, evidence)
 
     def _different_entries(self, node: Replica, log: Log, field: str) -> Violation:
         index = min(log.last, self.committed.last)
-        expected, seen = (f"entry {index} of term {each.at(index).last_term()}" for each in (self.committed, log))
+        expected, got = (f"entry {index} of term {side.at(index).last_term()}" for side in (self.committed, log))
         reason = "it takes entries for committed that differ from those committed elsewhere"
-        return Violation(STATE_MACHINE_SAFETY, node.id, reason, field, expected, seen, (self.last_committed(),))
+        return Violation(STATE_MACHINE_SAFETY, node.id, reason, field, expected, got, (self.last_committed(),))
 
 
 def _commit_evidence(by: CommittedIn) -> Evidence:

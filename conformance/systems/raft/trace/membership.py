@@ -1,6 +1,11 @@
-"""Configurations: changed one by one by committed entries, by each node when it applies them (Raft thesis, section 4).
+"""The rules of the Raft trace checker for membership changes (Raft thesis, section 4).
 
-The trace shows voters, and who is outgoing on the event after a change. Learners do not show.
+In etcd's Raft a change takes effect on a node when it applies the committed entry. So every configuration that a node reports
+must result from the next committed change, a snapshot or the bootstrap, and must be the same on all nodes.
+
+etcd's trace omits learners and the index of an applied change, and reveals the outgoing half of a joint configuration only in
+the following event. So a node keeps all positions in its log and all outgoing halves that fit, until later events narrow them
+down.
 """
 
 from __future__ import annotations
@@ -25,18 +30,18 @@ from kubeproof.conformance.systems.raft.trace.properties import CONFIG_CHANGE, D
 from kubeproof.conformance.systems.raft.trace.raft_events import ApplyConfChange, ChangeConfArgs
 from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, Violation
 
-# Changes whose effect no event has shown for certain multiply what a membership may be.
+# Each change whose effect no event has revealed multiplies the number of possible memberships.
 _MOST_POSSIBLE_MEMBERSHIPS = 1 << 10
 _MOST_PEERS = 10_000
 
 
 def same(one: Voters, other: Voters) -> bool:
-    """Whether two lists name the same voters."""
+    """Return whether two lists name the same voters, in any order."""
     return one == other or (len(one) == len(other) and set(one) == set(other))
 
 
 def require_ids(voters: Voters) -> None:
-    """No recorder names a voter twice, or none."""
+    """Reject a list of voters with a repeated or empty id, which no recorder writes."""
     if len(set(voters)) != len(voters) or "" in voters:
         raise CannotBeJudged(f"args.voters: expected ids that do not repeat, got {shown(voters)}")
 
@@ -45,9 +50,9 @@ def require_ids(voters: Voters) -> None:
 
 
 def apply_change(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
-    """The node applies the next committed change of its log; the change's effect is the same everywhere.
+    """Check that the node applies the next committed change of its log.
 
-    An application may reject a change: then nothing changes.
+    An application may reject a change, in which case the voters stay the same.
     """
     voters = event.args.voters
     next_changes = list(_next_changes(node))
@@ -58,17 +63,13 @@ def apply_change(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
     ]
     if not fitting:
         raise _unexpected(node, voters, next_changes)
-    _enter(
-        cluster,
-        node,
-        event,
-        [(index, option) for index, change in fitting for option in _outgoing_after(node.voters, node.outgoing)],
-    )
+    options = [(index, outgoing) for index, _ in fitting for outgoing in _outgoing_after(node.voters, node.outgoing)]
+    _enter(cluster, node, event, options)
 
 
 def _enter(cluster: Cluster, node: Node, event: ApplyConfChange, options: list[tuple[int, Voters]]) -> None:
-    """The node is in this configuration from now on; `options` are the places in the log and the outgoing halves that fit."""
-    node.applied_changes = tuple(dict.fromkeys(place for place, _ in options))
+    """Switch the node to the event's configuration. `options` are the pairs of log position and outgoing half that fit."""
+    node.applied_changes = tuple(dict.fromkeys(position for position, _ in options))
     node.outgoing_options = tuple(options)
     node.voters = event.args.voters
     if event.args.voters_outgoing is not None:
@@ -76,7 +77,7 @@ def _enter(cluster: Cluster, node: Node, event: ApplyConfChange, options: list[t
 
 
 def _next_changes(node: Node) -> Iterator[tuple[int, Change]]:
-    """For each place where the node may be: the next committed change behind it."""
+    """Yield the next committed change after each position that the node may have applied last."""
     committed = node.log.at(node.commit)
     if len(node.applied_changes) == 1:
         if not node.unapplied:
@@ -88,18 +89,18 @@ def _next_changes(node: Node) -> Iterator[tuple[int, Change]]:
             return
     node.unapplied.clear()
     for applied in node.applied_changes:
-        for place, change in committed.changes_after(applied):
-            yield place, change
-            if committed.has_for_certain(place):
+        for position, change in committed.changes_after(applied):
+            yield position, change
+            if committed.has_for_certain(position):
                 break
 
 
 def changed(voters: Voters, change: Change) -> Voters:
-    """The voters after a change."""
+    """Return the voters after a change."""
     members = dict.fromkeys(voters)
     for kind, member in change:
         if not member:
-            continue  # etcd passes over a change of no node
+            continue  # etcd ignores a change that names no node
         if kind == "ConfChangeAddNode":
             members[member] = None
         elif kind in ("ConfChangeRemoveNode", "ConfChangeAddLearnerNode"):
@@ -108,7 +109,7 @@ def changed(voters: Voters, change: Change) -> Voters:
 
 
 def _outgoing_after(voters: Voters, outgoing: Voters) -> tuple[Voters, ...]:
-    """A change may enter a joint configuration, or leave it. Neither shows in the change, nor does an update of a node."""
+    """Return the possible outgoing halves after a change. Its entry does not tell if it enters or leaves joint consensus."""
     return ((), outgoing or voters)
 
 
@@ -121,22 +122,23 @@ def _unexpected(node: Node, voters: Voters, changes: list[tuple[int, Change]]) -
     where = f"the next one is entry {later[0][0]}, beyond commit index {node.commit}" if later else "its log has no further one"
     reason = f"it applies a membership change that no committed entry gives ({where})"
     expected = f"no change of {shown(node.voters)}"
-    seen = shown(voters)
+    got = shown(voters)
     guard = APPLIES_COMMITTED if later and same(voters, changed(node.voters, later[0][1])) else None
-    return Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, seen, guard=guard)
+    return Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, got, guard=guard)
 
 
 def settle_outgoing(cluster: Cluster, node: Node, outgoing: Voters) -> None:
-    """The event after a change shows whether the configuration is joint now; the same for every node that applies the change."""
+    """Check the outgoing half that the event after a change reveals. It must be the same on every node that applies it."""
     options = node.outgoing_options
     node.outgoing_options = ()
-    places = tuple(dict.fromkeys(place for place, option in options if same(outgoing, option)))
-    if not places:
+    positions = tuple(dict.fromkeys(position for position, option in options if same(outgoing, option)))
+    if not positions:
         expected = " or ".join(shown(node.voters, option) for option in dict.fromkeys(option for _, option in options))
         reason = "it is in a joint configuration that no committed change gives"
         raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, shown(node.voters, outgoing))
     node.outgoing = outgoing
-    node.applied_changes = places
+    node.applied_changes = positions
+    # The entries of the bootstrap are exempt, since all its peers take effect together.
     if len(node.applied_changes) == 1 and node.applied_changes[0] > len(cluster.peers):
         _require_agreement(cluster, node)
 
@@ -154,17 +156,18 @@ def _membership(voters: Voters, outgoing: Voters) -> Membership:
     return Membership(tuple(sorted(voters)), tuple(sorted(outgoing)))
 
 
-def _possible(cluster: Cluster, node: Node, place: int) -> list[Membership]:
-    """What the membership after the change at this place of the node's log may be; place 0 is before the first change.
+def _possible(cluster: Cluster, node: Node, position: int) -> list[Membership]:
+    """Return the possible memberships after the change at `position` in the node's log. Position 0 is before the first change.
 
-    It is not known if whoever applied the committed change stopped before another event showed the outgoing half.
+    There are several if the node that applied the committed change stopped before another event revealed the outgoing half.
     """
+    # Go back to the last change whose result is known, and then apply the later ones in every possible way.
     unknown: list[Change] = []
-    while (known := cluster.memberships.get(log := node.log.at(place) if place else cluster.empty)) is None:
-        if not place or not cluster.committed.has_prefix(log):
+    while (known := cluster.memberships.get(log := node.log.at(position) if position else cluster.empty)) is None:
+        if not position or not cluster.committed.has_prefix(log):
             return []
-        unknown.append(log.segment.changes[place])
-        place = node.log.at(place - 1).last_change()
+        unknown.append(log.segment.changes[position])
+        position = node.log.at(position - 1).last_change()
     possible = [known]
     for change in reversed(unknown):
         possible = list(dict.fromkeys(after for before in possible for after in _after(before, change)))
@@ -184,21 +187,21 @@ def _after(before: Membership, change: Change) -> Iterator[Membership]:
 
 
 def restore(node: Node) -> None:
-    """A snapshot was restored: its membership replaces the old one, which is gone already."""
+    """Clear the membership of a node that has restored a snapshot. `apply_snapshot` then sets the new one."""
     node.applied_changes = (node.log.last_change(),)
     node.unapplied.clear()
     node.voters = node.outgoing = ()
 
 
 def apply_snapshot(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
-    """The membership of the snapshot that was just restored."""
+    """Check and set the membership of the snapshot that was just restored."""
     base = node.log.last_certain_change()
-    places = [base, *(index for index, _ in node.log.changes_after(base))]
-    _enter(cluster, node, event, _stored(cluster, node, event.args.voters, places))
+    positions = [base, *(index for index, _ in node.log.changes_after(base))]
+    _enter(cluster, node, event, _stored(cluster, node, event.args.voters, positions))
 
 
 def is_bootstrapping(node: Node, event: ApplyConfChange) -> bool:
-    """Whether a node with an empty log has got its first entries without a message."""
+    """Return whether a node with an empty log has got its first entries without a message."""
     if node.peers_to_add:
         return True
     if (node.log.last, node.commit, node.term, node.voters, node.offered) != (0, 0, 1, (), None):
@@ -210,7 +213,7 @@ def is_bootstrapping(node: Node, event: ApplyConfChange) -> bool:
 
 
 def begin_bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
-    """A new cluster: every node begins with the same committed entries, which add one peer each."""
+    """Give a node of a new cluster its initial log: the same committed entries on every node, which add one peer each."""
     if node.peers_to_add or event.state is None or event.state.last_index is None:
         return
     length = event.state.last_index
@@ -228,7 +231,7 @@ def begin_bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> Non
 
 
 def bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
-    """The next peer of a bootstrap. All are in force at once, and their entries are applied once more later."""
+    """Add the next peer of a bootstrap. All take effect immediately, and their entries are applied once more later."""
     voters = event.args.voters
     at = len(node.voters)
     added = [voter for voter in voters if voter not in node.voters]
@@ -246,7 +249,7 @@ def bootstrap(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
 
 
 def start_with(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
-    """The stored membership: that of the stored snapshot, or of a later entry if the application passes what it has applied."""
+    """Check a starting node's membership: that of its snapshot, or of a later entry that the application has applied."""
     voters = event.args.voters
     if not voters and node.commit == 0:
         return
@@ -255,22 +258,22 @@ def start_with(cluster: Cluster, node: Node, event: ApplyConfChange) -> None:
         # the first node that starts from a snapshot shows what the others must have, too
         cluster.assumptions += 1
         cluster.memberships[cluster.empty] = _membership(voters, event.args.voters_outgoing or ())
-    places = [base, *(index for index, _ in node.log.changes_after(base))]
-    _enter(cluster, node, event, _stored(cluster, node, voters, places))
+    positions = [base, *(index for index, _ in node.log.changes_after(base))]
+    _enter(cluster, node, event, _stored(cluster, node, voters, positions))
 
 
-def _stored(cluster: Cluster, node: Node, voters: Voters, places: list[int]) -> list[tuple[int, Voters]]:
-    """Of these places in the log, those whose membership this is, each with its outgoing half."""
-    possible = [(place, each) for place in places for each in _possible(cluster, node, place)]
-    if not possible and len(places) == 1:
+def _stored(cluster: Cluster, node: Node, voters: Voters, positions: list[int]) -> list[tuple[int, Voters]]:
+    """Return those of the log positions that can have these voters, each with its outgoing half."""
+    possible = [(position, members) for position in positions for members in _possible(cluster, node, position)]
+    if not possible and len(positions) == 1:
         cluster.assumptions += 1
-        return [(places[0], ())]
-    fitting = [(place, each.outgoing) for place, each in possible if same(voters, each.voters)]
+        return [(positions[0], ())]
+    fitting = [(position, members.outgoing) for position, members in possible if same(voters, members.voters)]
     if same(voters, tuple(cluster.peers)):
         # a bootstrap sets all peers at once, so a snapshot of its first entries has them all, too
-        fitting += [(place, ()) for place in places if 0 < place < len(cluster.peers)]
+        fitting += [(position, ()) for position in positions if 0 < position < len(cluster.peers)]
     if not fitting:
-        expected = " or ".join(shown(*each) for _, each in possible)
+        expected = " or ".join(shown(*members) for _, members in possible)
         reason = "it starts with a membership that no committed change gives"
         guard = RESTART_IS_COMMITTED if node.starting and node.storage.begun else None
         raise Violation(CONFIG_CHANGE, node.id, reason, "args.voters", expected, shown(voters), guard=guard)
@@ -295,24 +298,24 @@ def require_may_campaign(node: Node) -> None:
     if last > max(node.applied_changes):
         reason = "it campaigns with a committed membership change that it has not applied"
         expected = f"entry {last} applied"
-        seen = f"the membership of entry {max(node.applied_changes)}"
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, seen, guard=NO_UNAPPLIED_CHANGE)
+        got = f"the membership of entry {max(node.applied_changes)}"
+        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, got, guard=NO_UNAPPLIED_CHANGE)
 
 
 def proposed(change: ChangeConfArgs) -> ProposalGuards:
-    """Which of the proposals it is (etcd confchange.go, EnterJoint and LeaveJoint)."""
+    """Return the guards for this kind of proposal (etcd confchange.go, EnterJoint and LeaveJoint)."""
     if len(change.changes) > 1 or change.transition not in (None, "ConfChangeTransitionAuto"):
         return PROPOSES_JOINT
     return PROPOSES_SIMPLE if change.changes else PROPOSES_LEAVE
 
 
 def require_one_at_a_time(cluster: Cluster, node: Node, guard: Guard) -> None:
-    """A leader takes a change when all in its log are applied. Applications may switch that off, which traces do not show."""
+    """Require that a leader accepts a change only after applying all in its log, if that validation is known to be on."""
     if not cluster.changes_one_at_a_time or not node.applied_changes:
         return
     last = node.log.last_change()
     if last > max(node.applied_changes):
         reason = "it takes a membership change while another one is not applied"
         expected = f"entry {last} applied first"
-        seen = "a further change"
-        raise Violation(ONE_CHANGE_AT_A_TIME, node.id, reason, "args.changes", expected, seen, guard=guard)
+        got = "a further change"
+        raise Violation(ONE_CHANGE_AT_A_TIME, node.id, reason, "args.changes", expected, got, guard=guard)

@@ -1,7 +1,7 @@
-"""The traces of several nodes as one, in an order in which it can have happened.
+"""Merges the etcd-io/raft traces of several nodes into one causally consistent order, for `kubeproof check --merge`.
 
-Events go by their times, those of different nodes only as far as these can be right: clocks of machines differ, but nothing is
-received before it is sent.
+The checker needs a single sequence of events, but each node logs with its own clock. Events are therefore ordered by timestamp,
+with one correction: a node that is about to receive a message waits until that message has been sent.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ EVENTS_IN_BLOCK = 512
 
 
 def merged(recordings: Sequence[Recording]) -> Opened:
-    """The traces, which are read when the first event is wanted, and a checker for them."""
+    """Return a reader of the merged traces, and a checker for it. The files are read when the first event is needed."""
     traces = _Traces([(path, EtcdRaftReader(path, blocks)) for path, blocks in recordings])
     return Opened(traces, RaftChecker(review=partial(_review, [reader.times for _, reader in traces.files])), traces.place)
 
 
 def _review(times: Sequence[Times], violation: Violation) -> None:
-    for each in times:
-        each.review_gaps(violation)
+    for of_file in times:
+        of_file.review_gaps(violation)
 
 
 class _Traces:
@@ -44,25 +44,25 @@ class _Traces:
         self._order: list[tuple[int, int]] = []
 
     def place(self, number: int) -> tuple[str, int]:
-        """File and line of an event."""
+        """Return the file and line of an event."""
         file, line = self._order[number - 1]
         return self.files[file][0], line
 
     def blocks(self) -> Iterator[tuple[int, list[Event]]]:
-        """The number of an event, and the events from that one on."""
+        """Yield the merged events in batches, each with the number of its first event."""
         logged: list[Logged] = []
-        cut = []
+        truncations = []
         for file, (path, reader) in enumerate(self.files):
             try:
                 logged.extend(_logged(file, reader))
             except Incomplete as end:
-                cut.append(f"{path}: {end}")
+                truncations.append(f"{path}: {end}")
         block: list[Event] = []
         missing = None
         try:
-            for each in in_order(logged):
-                self._order.append((each.file, each.line))
-                block.append(each.event)
+            for record in in_order(logged):
+                self._order.append((record.file, record.line))
+                block.append(record.event)
                 if len(block) == EVENTS_IN_BLOCK:
                     yield len(self._order) - len(block) + 1, block
                     block = []
@@ -71,8 +71,8 @@ class _Traces:
         yield len(self._order) - len(block) + 1, block
         if missing is not None:
             raise InvalidInput(self.files[missing.at.file][0], missing.at.line, str(missing))
-        if cut:
-            raise Incomplete("; ".join(cut))
+        if truncations:
+            raise Incomplete("; ".join(truncations))
 
 
 # ---- order
@@ -109,13 +109,17 @@ def _logged(file: int, reader: EtcdRaftReader) -> Iterator[Logged]:
 
 
 def in_order(logged: Sequence[Logged]) -> Iterator[Logged]:
-    """By time, but a message is sent before it is received. If that cannot be, it is received unsent; raises EndsTooEarly."""
+    """Yield the events by time, but each send before its receive.
+
+    Where that is impossible, the receive is yielded anyway, for the checker to reject. Raises EndsTooEarly if the sender's file
+    seems to be cut off.
+    """
     rest = {node: iter(events) for node, events in _by_node(logged).items()}
-    unsent = Counter(_identity(each.event.message) for each in logged if isinstance(each.event, Send))
-    unknown = Counter(
-        each.event.message.from_
-        for each in logged
-        if isinstance(each.event, Receive) and _identity(each.event.message) not in unsent
+    all_sends = Counter(_identity(record.event.message) for record in logged if isinstance(record.event, Send))
+    unmatched_by_sender = Counter(
+        record.event.message.from_
+        for record in logged
+        if isinstance(record.event, Receive) and _identity(record.event.message) not in all_sends
     )
     sent: set[object] = set()
     ended: set[str] = set()
@@ -128,40 +132,40 @@ def in_order(logged: Sequence[Logged]) -> Iterator[Logged]:
             first = min(waiting, key=lambda message: waiting[message][0][:3])
             sent.add(first)
             ready = waiting.pop(first)
-            ready.sort(key=lambda each: each[:3])
-        each = heappop(ready)
-        if isinstance(each.event, Send):
-            identity = _identity(each.event.message)
+            ready.sort(key=lambda record: record[:3])
+        record = heappop(ready)
+        if isinstance(record.event, Send):
+            identity = _identity(record.event.message)
             sent.add(identity)
             for receiver in waiting.pop(identity, ()):
                 heappush(ready, receiver)
-        elif isinstance(each.event, Receive) and (identity := _identity(each.event.message)) not in sent:
-            if unsent[identity]:
-                waiting[identity].append(each)
+        elif isinstance(record.event, Receive) and (identity := _identity(record.event.message)) not in sent:
+            if all_sends[identity]:
+                waiting[identity].append(record)
                 continue
-            sender = each.event.message.from_
-            if sender in ended and unknown[sender] > 1:  # a single one is rather a message that nobody has sent
-                raise EndsTooEarly(each, each.event.message)
-        following = next(rest[each.event.actor], None)
-        yield each
+            sender = record.event.message.from_
+            if sender in ended and unmatched_by_sender[sender] > 1:  # A single one is more likely a message that was never sent.
+                raise EndsTooEarly(record, record.event.message)
+        following = next(rest[record.event.actor], None)
+        yield record
         if following is None:
-            ended.add(each.event.actor)
+            ended.add(record.event.actor)
         else:
             heappush(ready, following)
 
 
 def _by_node(logged: Sequence[Logged]) -> dict[str, list[Logged]]:
-    """The events of each node by time; of equal ones, those of the file that begins first."""
-    begins: dict[int, float] = {}
+    """Return the events of each node by time. At equal times, the file that starts earlier comes first."""
+    file_starts: dict[int, float] = {}
     nodes: dict[str, list[Logged]] = defaultdict(list)
-    for each in logged:
-        begins.setdefault(each.file, each.time)
-        nodes[each.event.actor].append(each)
+    for record in logged:
+        file_starts.setdefault(record.file, record.time)
+        nodes[record.event.actor].append(record)
     for events in nodes.values():
-        events.sort(key=lambda each: (each.time, begins[each.file], each.file, each.line))
+        events.sort(key=lambda record: (record.time, file_starts[record.file], record.file, record.line))
     return nodes
 
 
 def _identity(message: Message) -> object:
-    """What a message that is received has in common with the one that was sent: a snapshot may be made anew when it leaves."""
+    """Return the key that matches a receive with its send. A snapshot may be recreated in between, so it has a looser one."""
     return (message.from_, message.to, message.term) if message.type == "MsgSnap" else fingerprint(message)

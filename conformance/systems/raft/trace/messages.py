@@ -1,4 +1,9 @@
-"""Sending and receiving: what holds for messages of any kind, and what those of each kind mean."""
+"""The rules of the Raft trace checker for sending and receiving messages.
+
+A message must carry its sender's id and term, and a received one must have been sent before. etcd sends a response only after
+the write that it acknowledges, so its arrival also proves that this write is on disk. After these common checks, `send` and
+`receive` pass each type of message to its own rule in `elections` or `replication`.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +29,7 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, E
 _FROM_LEADER = frozenset({"MsgApp", "MsgHeartbeat", "MsgSnap"})
 # These leave after the write that they promise.
 _PROMISES = frozenset({"MsgAppResp", "MsgVoteResp", "MsgPreVoteResp"})
-# Between nodes, and a node's answers to itself; others are local, or may be passed on in another's name.
+# Messages between nodes, and a node's responses to itself. Others are local, or may be forwarded in another node's name.
 _EXCHANGED = _FROM_LEADER | _PROMISES | {"MsgVote", "MsgPreVote", "MsgHeartbeatResp", "MsgTimeoutNow", "MsgReadIndexResp"}
 # Those that bear the sender's own term. (Pre-votes speak of the next one.)
 _OF_OWN_TERM = _EXCHANGED - {"MsgPreVote", "MsgPreVoteResp"}
@@ -40,7 +45,7 @@ _ON_SEND: Mapping[str, Callable[[Cluster, Node, Message], None]] = {
 
 
 def send(cluster: Cluster, node: Node, message: Message) -> None:
-    """A message is queued; it leaves with the next Ready."""
+    """Check and record a message that is queued. It leaves with the next Ready."""
     kind = message.type
     if kind not in _EXCHANGED:
         return
@@ -62,9 +67,10 @@ def send(cluster: Cluster, node: Node, message: Message) -> None:
 
 
 def receive(cluster: Cluster, node: Node, message: Message) -> None:
-    """A message is taken that was sent before. Its effect on a follower shows in the node's next event."""
+    """Check that a received message was sent, and apply it. The node's next event reveals its effect on a follower."""
     kind = message.type
-    node.handling, node.handling_line = message, cluster.line
+    node.handling = message
+    node.handling_line = cluster.line
     if kind not in _EXCHANGED:
         return
     cluster.has_delivery = True
@@ -87,22 +93,22 @@ def receive(cluster: Cluster, node: Node, message: Message) -> None:
             node.pending = message
 
 
-def _confirm(cluster: Cluster, answer: Message, ready: int) -> None:
-    """An answer proves that what was handed out with it is stored."""
-    node = cluster.nodes[answer.from_]
+def _confirm(cluster: Cluster, response: Message, ready: int) -> None:
+    """Record that the Ready with which a delivered response left is on its sender's disk."""
+    node = cluster.nodes[response.from_]
     restart = node.storage.confirm(ready, cluster.line)
     for other in cluster.alternatives.get(node.id, ()):
         other.storage.confirm(ready, cluster.line)
     if restart is not None:
-        raise _promise_broken(node, restart, None if answer.reject else WAS_WRITTEN.get(answer.type))
+        raise _promise_broken(node, restart, None if response.reject else WAS_WRITTEN.get(response.type))
 
 
 def _promise_broken(node: Node, restart: Restart, guard: Guard | None) -> Violation:
     reason = f"node {node.id} sent this response before a restart, which lost what the response acknowledges"
     evidence = (Evidence(restart.line, f"node {node.id} has restarted without it"),)
     expected = "no response before its write"
-    seen = "one that a crash undid"
-    return Violation(DURABLE_STATE, node.id, reason, "message", expected, seen, evidence, guard)
+    got = "one that a crash undid"
+    return Violation(DURABLE_STATE, node.id, reason, "message", expected, got, evidence, guard)
 
 
 def _never_sent(cluster: Cluster, node: Node, message: Message) -> Violation:
@@ -123,7 +129,7 @@ def _never_sent(cluster: Cluster, node: Node, message: Message) -> Violation:
 
 
 def _unsent(cluster: Cluster, message: Message) -> Guard | None:
-    """A vote request was sent if the candidate has sent such a one to any node; other messages are what their receiver gets."""
+    """Return the guard that an unsent message breaks. The specification accepts a vote request that went to any node."""
     if message.type != "MsgVote":
         return WAS_SENT.get(message.type)
     requested = (message.from_, message.term, message.index, message.log_term) in cluster.vote_requests
@@ -131,7 +137,7 @@ def _unsent(cluster: Cluster, message: Message) -> Guard | None:
 
 
 def _fields(message: Message) -> str:
-    """The fields of a message for people, without those that are 0."""
+    """Describe a message by its fields, without those that are 0."""
     count = len(message.entries) if message.entry_count is None else message.entry_count
     fields = {
         "term": message.term,

@@ -1,4 +1,9 @@
-"""What is known of one node: the state it must be in, and what it is doing."""
+"""The state of one node, as the Raft trace checkers reconstruct it from the events.
+
+`Replica` has what every checker needs: term, vote, role, log and membership. `Node` adds what is needed to predict the exact
+behaviour of etcd-io/raft, such as the message being handled and the contents of the disk. Attributes that end in `_line` are
+lines of the trace, which a violation cites as evidence.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +45,7 @@ class Replica:
     id: str
 
     def begin(self, log: Log, commit: int) -> None:
-        """The node starts: what is only in memory is as for a node that has seen nothing."""
+        """Reset the volatile state for a start with this log."""
         self.up = True
         self.term = 0
         self.vote = ""
@@ -70,22 +75,23 @@ class Replica:
         self.matched = {}
 
     def last_vote(self) -> Evidence | None:
-        """Where the node's present vote was cast."""
+        """Return the line on which the node cast its current vote, as evidence."""
         return (
             Evidence(self.vote_line, f"node {self.id} votes for node {self.vote} in term {self.term}") if self.vote_line else None
         )
 
     def lacks(self, members: Container[str], guards: QuorumGuards) -> Guard | None:
-        """What keeps the members from being a quorum: they must be a majority of both halves of the configuration in force."""
+        """Return the guard that fails, unless the members are a majority of both halves of the node's configuration."""
         if not is_majority(self.voters, members):
             return guards.incoming if self.outgoing else guards.simple
         return None if is_majority(self.outgoing, members) else guards.outgoing
 
 
 class Node(Replica):
-    """A node that follows etcd's rules. `term` to `outgoing` are the state that its next event must show.
+    """A node that follows etcd's rules.
 
-    It follows from the events before: that is what makes every step a check.
+    Its term, vote, role, commit index, log and voters are predicted from the earlier events, and its next event must report the
+    same. That is what makes every event a check.
     """
 
     __slots__ = (
@@ -110,12 +116,12 @@ class Node(Replica):
         self.begin(log, 0)
 
     def begin(self, log: Log, commit: int) -> None:
-        """The node starts, and has yet to load what it has stored."""
+        """Reset the volatile state. The node has yet to load what it has stored."""
         super().begin(log, commit)
         self.starting = True
-        # After a change was applied: its place in the log and what the outgoing half may be, which the next event shows.
+        # After a change was applied: the possible pairs of its log position and the outgoing half. The next event decides.
         self.outgoing_options: tuple[tuple[int, Voters], ...] = ()
-        # The request at hand, for its answer; and the same if it takes effect only after the node has become follower.
+        # The request being handled, to check its response. It is also `pending` if the node must first become follower.
         self.handling: Message | None = None
         self.handling_line = 0
         self.pending: Message | None = None
@@ -128,20 +134,22 @@ class Node(Replica):
         self.unapplied: deque[tuple[int, Change]] = deque()
 
     def copy(self) -> Node:
-        """A copy that shares nothing mutable."""
+        """Return a copy that shares nothing mutable."""
         other = copy(self)
         other.storage = self.storage.copy()
-        other.votes, other.matched = dict(self.votes), dict(self.matched)
-        other.announced, other.announced_changes = list(self.announced), list(self.announced_changes)
+        other.votes = dict(self.votes)
+        other.matched = dict(self.matched)
+        other.announced = list(self.announced)
+        other.announced_changes = list(self.announced_changes)
         other.unapplied = deque(self.unapplied)
         return other
 
 
 def shown(voters: Voters, outgoing: Voters = ()) -> str:
-    """A configuration for people."""
+    """Format a configuration like `(1 2 3)`, or `(1 2 4)&&(1 2 3)` if it is joint."""
     return f"({' '.join(voters)})" + (f"&&({' '.join(outgoing)})" if outgoing else "")
 
 
 def is_majority(voters: Voters, members: Container[str]) -> bool:
-    """Whether more than half of the voters are among the members. A half of a configuration may be empty."""
+    """Return whether more than half of the voters are among the members. An empty half of a configuration always agrees."""
     return not voters or 2 * sum(voter in members for voter in voters) > len(voters)

@@ -1,4 +1,7 @@
-"""What a Raft run must obey: the id, one sentence and the source of each property."""
+"""The list of safety properties that `kubeproof check` reports for a Raft trace, each with its id, statement and source.
+
+This module only names them. The rules in trace/, paper/ and facts/ check them, and refer to one in each `Violation`.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +9,7 @@ from typing import NamedTuple
 
 
 class Property(NamedTuple):
-    """`id` is what results and manifests name it by."""
+    """A safety property of Raft. Results and manifests refer to it by `id`."""
 
     id: str
     sentence: str
