@@ -1,4 +1,12 @@
-"""Merges sightings into the history, revision by revision, and gives each rule what it is about."""
+"""The main loop of the log checker: replays the facts of all logs in resourceVersion order, and calls the rules.
+
+Several lines may mention the same version of an object: the write that made it, later reads, and watch events. Each such
+mention is a `Sighting`. `Judge` merges all sightings of one revision into one `Version`, appends that to the history, and calls
+the hooks of the rules (see rules/rule.py).
+
+A response without a resourceVersion, such as a 404, has only its timestamps. It is checked once the replay has passed its end
+by more than the clocks may differ. check.py drives this class, and verdicts.py reads its findings.
+"""
 
 from __future__ import annotations
 
@@ -43,6 +51,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Agenda, Rul
 
 Methods = list[Callable[..., None]]
 _FULLNESS = {PARTIAL: 0, REDUCED: 1}
+"""Ranks the forms of a sighting by how much of the object they contain. A whole object has rank 2."""
 
 
 class Judge:
@@ -55,11 +64,12 @@ class Judge:
         self.shared = Shared(self.history, self.findings, self.context.processes, Agenda(), [], {})
         self.controllers = Controllers(self.shared, self.context.audited, settings)
         self._heartbeats = Heartbeats(self.shared)
-        kinds: list[Callable[[Shared], Rule]] = [*RULES, *more_rules]
-        self._rules = [self._heartbeats, *[kind(self.shared) for kind in kinds], self.controllers]
+        rule_factories: list[Callable[[Shared], Rule]] = [*RULES, *more_rules]
+        self._rules = [self._heartbeats, *[make_rule(self.shared) for make_rule in rule_factories], self.controllers]
         self._methods = cache(self._find_methods)
         self._for_resource = cache(lambda resource: (DECODERS.get(resource, decode_object), self._methods("changed", resource)))
-        self._clocks, self._agenda = self.context.clocks, self.shared.agenda
+        self._clocks = self.context.clocks
+        self._agenda = self.shared.agenda
         self.history.on_retired = self._methods("retired")
         self._at = 0
         self._open: list[Version] = []
@@ -81,12 +91,12 @@ class Judge:
             method(stream, type_, event)
 
     def begin(self, outcomes: Iterable[Outcome]) -> None:
-        """All is read. The outcomes are in the order of their ends."""
+        """Prepare the replay once all logs are read. The `outcomes` must be sorted by their end times."""
         for stream in self.context.streams.opened:
             self.history.coverage.add(stream)
         self._rules = [rule for rule in self._rules if rule.applies]
-        of_leases = self._find_rules("leases")
-        self._heartbeats.on_taken = [method for rule in of_leases if (method := getattr(rule, rule.on_heartbeat, None))]
+        lease_rules = self._find_rules("leases")
+        self._heartbeats.on_taken = [method for rule in lease_rules if (method := getattr(rule, rule.on_heartbeat, None))]
         self._heartbeats.on_overtaken = self._methods("overtaken")
         for method in self._methods("renewed"):
             method(chain.from_iterable(self.context.renewals))
@@ -94,7 +104,7 @@ class Judge:
         self._outcome = next(self._outcomes, None)
 
     def follow(self, event: Sighting) -> None:
-        """Take the next event of the only watch, which may begin with its objects in any order."""
+        """Check the next event when the input is a single watch, whose initial events may come in any order."""
         self.history.coverage.is_total = event.stream != NO_STREAM
         latest = self.history.latest[event.resource].get(event.name)
         if latest is None or event.at > latest.at:
@@ -102,11 +112,12 @@ class Judge:
             self._close()
 
     def take(self, facts: Sequence[Sighting | Listing]) -> None:
-        """Take the next facts, in the order of their versions."""
+        """Check the next facts, which must be sorted by resourceVersion."""
         for fact, following in zip_longest(facts, facts[1:]):
             if fact.at != self._at:
                 self._close()
                 self._at = fact.at
+                # Most writes are heartbeats of nodes. One that no other line mentions takes a fast path.
                 is_alone = following is not None and following.at != fact.at
                 if is_alone and type(fact) is Sighting and fact.heartbeat and self._heartbeats.take(fact):
                     continue
@@ -120,7 +131,7 @@ class Judge:
         self.history.trim()
 
     def end(self) -> None:
-        """All facts were taken."""
+        """Run the checks that remain after the last fact."""
         self._close()
         self._check_timed(float("inf"))
         for method in self._methods("end"):
@@ -164,11 +175,12 @@ class Judge:
                 method(request, later)
 
     def _merge_mark(self, sighting: Sighting, request: Request) -> None:
-        """A deletion that loses the race with another one returns the version that it has read, with its own deletionTimestamp.
+        """Merge the response to a graceful deletion, unless it has lost a race with another deletion.
 
-        That content was never stored (k8s.io/apiserver, errAlreadyDeleting), so it only says that the object is being deleted.
+        The loser returns the version that it has read, with its own deletionTimestamp. That content was never stored
+        (k8s.io/apiserver, errAlreadyDeleting), so it only says that the object is being deleted.
         """
-        contents = [each.fullest.content for each in self._open if _is_same_object(each, sighting)]
+        contents = [version.fullest.content for version in self._open if _is_same_object(version, sighting)]
         if not any(content and b'"deletionTimestamp"' not in content for content in contents):
             self._merge(sighting)
             return
@@ -177,7 +189,7 @@ class Judge:
         self._agenda.after(request, partial(self._respond, outcome))
 
     def _known(self, sighting: Sighting) -> Version | None:
-        """Compare a sighting with the earlier ones of its revision. Returns the version of its object, if they have one."""
+        """Compare a sighting with the earlier ones of its revision. Return the version of its object, if they have one."""
         for version in self._open:
             # Most further sightings are gets that repeat the first one byte for byte, so they neither add nor contradict.
             if sighting.source == GET and _repeats(version, sighting):
@@ -193,7 +205,7 @@ class Judge:
         return None
 
     def _close(self) -> None:
-        """All sightings of the current revision were taken."""
+        """Complete the current revision, and check the responses whose time the replay has now passed."""
         if self._open or self._marks or self._listings:
             self._append_open()
         passed = self._clocks.now - CLOCKS_DIFFER_S - self._clocks.shown_s
@@ -219,7 +231,7 @@ class Judge:
                 history.retire(version.life)
         self._open = []
         if self._listings:
-            for listing in sorted(self._listings, key=lambda each: each.page.began if each.page else 0):
+            for listing in sorted(self._listings, key=lambda other: other.page.began if other.page else 0):
                 for method in self._methods("listed"):
                     method(listing)
             self._listings = []
@@ -240,7 +252,7 @@ class Judge:
 
 
 def _is_same_object(version: Version, sighting: Sighting) -> bool:
-    """Neither the keys of etcd nor the kinds of objects always tell the resource."""
+    """Whether a sighting is of a version's object. Neither etcd's keys nor the kinds of objects always tell the resource."""
     life = version.life
     if life.name != sighting.name:
         return False
@@ -259,23 +271,29 @@ def _repeats(version: Version, get: Sighting) -> bool:
 
 
 def _add_write(version: Version, first: Request, second: Request) -> None:
-    """Of the writes that return one version, all but one have changed nothing, or are that one in the log of its client."""
+    """Record a second write that has returned the same version, and decide which of the two has made it.
+
+    The other one has changed nothing, or is the same request in its client's log.
+    """
+    # Prefer a write with a known sender, then one that has certainly made a new version, then the one that ended first.
     if (second.actor != NO_ACTOR, second.is_new, -second.ended) > (first.actor != NO_ACTOR, first.is_new, -first.ended):
-        version.write, first, second = second, second, first
+        version.write = second
+        first, second = second, first
     if (second.verb == "delete") != (first.verb == "delete") and (version.rival is None or version.rival.verb != second.verb):
         version.rival = second
-    known = [(each.expected, each.expected_uid) for each in (first, *version.others)]
+    known = [(write.expected, write.expected_uid) for write in (first, *version.others)]
     if (second.expected, second.expected_uid) not in known:
         version.others += (second,)
 
 
 def _refine(version: Version, sighting: Sighting) -> None:
-    """Keep what a further sighting adds. Where it contradicts the earlier ones, they count."""
+    """Add to a version what a further sighting reveals. Where it contradicts the earlier sightings, these win."""
     if version.first.source == ETCD and sighting.source != ETCD:
         version.life.resource = sighting.resource
     version.life.uid = version.life.uid or sighting.uid
-    if 0 != version.change & sighting.change != version.change:
-        version.change = version.change & sighting.change
+    possible_changes = version.change & sighting.change
+    if possible_changes and possible_changes != version.change:
+        version.change = possible_changes
         version.typed = sighting
     if sighting.content and (
         not version.fullest.content or _FULLNESS.get(sighting.form, 2) > _FULLNESS.get(version.fullest.form, 2)

@@ -1,4 +1,9 @@
-"""Adds what ordinary logs prove to the verdicts on audit logs and watches."""
+"""Checks the ordinary text logs of components, and merges the result with the verdicts from audit logs and watches.
+
+"Ordinary" logs are what etcd, the controller manager, the scheduler and other components print by default. They show Raft's
+elections, reports of damaged data, and who believed to hold which Lease. readers/components/ parses and checks them, and
+incident/ draws them on the timeline. verdicts.py calls this module only if the input has such logs.
+"""
 
 from __future__ import annotations
 
@@ -31,20 +36,23 @@ NEEDS = {
     MONOTONE_TERM: "no two terms in the log of an etcd member",
     ONE_VOTE: "no votes in the log of an etcd member",
 }
+"""For each Raft property, the reason that is given if it could not be checked."""
 NO_HANDOVER = "no logs of two candidates in which a Lease changes hands and its former holder stops or restarts"
 
 
 def add_ordinary_logs(
-    found: Judged, judge: Judge, components: ComponentLogs, tenures: Mapping[str, Sequence[Tenure]], timeline: Timeline
+    found: Judged, checker: Judge, components: ComponentLogs, tenures: Mapping[str, Sequence[Tenure]], timeline: Timeline
 ) -> Judged:
     """Return the verdicts on all logs, and draw the ordinary ones on the timeline."""
-    logs = components.finished(max((clock.latest for clock in judge.history.clocks.all), default=0.0) or None)
+    logs = components.finished(max((clock.latest for clock in checker.history.clocks.all), default=0.0) or None)
     outcomes = Outcomes()
     needs = dict[str, str]()
     if not logs and not found.events:
         needs = dict.fromkeys(list_concerned(components.unplaced), f"the lines have no times: {NO_TIMES}")
     doubt_unplaced(components.unplaced, outcomes)
     doubt_elections(logs, outcomes)
+
+    # Raft, from the logs of etcd's members.
     clusters = clusters_in(logs)
     names = name_entries(logs, clusters)
     for cluster in clusters:
@@ -57,26 +65,30 @@ def add_ordinary_logs(
     faults.draw_faults(logs, names, {entry for entry, _ in outcomes.violations}, timeline)
     for entry, violation in outcomes.violations:
         timeline.add("violations", mark_of(entry, Weight.WRONG, violation.reason))
+
+    # Leader election, from the logs of the candidates for each Lease.
     by_lease = beliefs_in(logs)
     for lease, beliefs in by_lease.items():
         needs[ONE_LEADER] = NO_HANDOVER
         audited = tenures.get(lease, ())
         # Where audit logs tell whether two processes have written, what these have believed is no violation.
-        known = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in found.properties else None
-        check_lease(beliefs, outcomes, known)
+        audited_span = (audited[0].first.time, audited[-1].last.time) if audited and ONE_LEADER in found.properties else None
+        check_lease(beliefs, outcomes, audited_span)
         leases.draw_beliefs(beliefs, timeline, {entry for entry, _ in outcomes.violations}, is_audited=bool(audited))
     campaigns.draw_lease_errors(logs, by_lease, timeline)
-    violations = [*[each for _, each in outcomes.violations], *found.violations]
-    violated = dict.fromkeys((each.property for each in violations), Verdict.VIOLATED)
-    obstacles = {id_: why for id_, why in (judge.findings.obstacles | outcomes.obstacles).items() if id_ not in violated}
+
+    # Combine the verdicts. A violation overrides a doubt, which overrides `holds`. An obstacle leaves a property unchecked.
+    violations = [*[violation for _, violation in outcomes.violations], *found.violations]
+    violated = dict.fromkeys((violation.property for violation in violations), Verdict.VIOLATED)
+    obstacles = {id_: why for id_, why in (checker.findings.obstacles | outcomes.obstacles).items() if id_ not in violated}
     held = {id_: Verdict.HOLDS for id_ in (*found.properties, *sorted(outcomes.checked)) if id_ not in obstacles}
     doubts = {id_: why for id_, why in outcomes.doubts.items() if id_ not in violated}
     verdicts = held | dict.fromkeys(doubts, Verdict.UNKNOWN) | violated
-    lacking = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in verdicts}
+    unchecked = {id_: why for id_, why in ({**found.not_judged, **needs} | obstacles).items() if id_ not in verdicts}
     remarks = [found.remark, *doubts.values(), *[why for id_, why in outcomes.obstacles.items() if id_ in obstacles]]
     remarks += [f"{log.name} {LOSES_EVENTS}" for log in logs if any(entry.hint == LOSES_EVENTS for entry in log.entries)]
     if components.skipped:
         remarks.append(f"lines that lack a time or a subject are skipped ({components.skipped:,})")
     remark = "; ".join(filter(None, remarks))
     lines = sum(entry.count for log in logs for entry in log.entries) + components.skipped
-    return Judged(found.events + lines, verdicts, violations, remark=remark, not_judged=lacking)
+    return Judged(found.events + lines, verdicts, violations, remark=remark, not_judged=unchecked)

@@ -1,4 +1,8 @@
-"""The rules of an audit policy that make properties checkable (Kubernetes, "Auditing")."""
+"""Suggests the audit policy rules that would make unchecked properties checkable (Kubernetes, "Auditing").
+
+Most properties need the bodies of requests and responses, which many audit policies omit. For the properties that the given
+logs could not decide, verdicts.py gets from here the `level: RequestResponse` rules to add to the policy, as YAML.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +17,7 @@ WRITES = ("create", "update", "patch", "delete")
 
 
 class PolicyRule(NamedTuple):
-    """Logs some verbs with their bodies, for resources of one group."""
+    """A rule of an audit policy that logs some verbs with their bodies, for resources of one API group."""
 
     resources: tuple[str, ...]
     verbs: tuple[str, ...] = WRITES
@@ -42,25 +46,27 @@ _NEEDED = {
     PolicyRule(("pods",), ("get",)): ("acknowledged_write_is_kept",),
     PolicyRule(("pods",), ("list",)): ("list_consistent",),
 }
-"""The other properties need a recorded watch, which no audit log replaces."""
+"""The properties that need each policy rule. All others need a recorded watch, which no audit log replaces."""
 
 
 def missing_rules(unchecked: Iterable[str], with_bodies: Container[str]) -> dict[str, list[str]]:
-    """The rules that the policy seems to lack, each with the unchecked properties that need it.
+    """Return the rules that the policy seems to lack, each with the unchecked properties that need it.
 
     `with_bodies` are the resources whose writes are logged with bodies.
     """
     unchecked = list(unchecked)
-    return {
-        str(rule): names
-        for rule, properties in _NEEDED.items()
-        if rule.verbs != WRITES or any(each not in with_bodies for each in rule.resources if "/" not in each)
-        if (names := [each for each in unchecked if each in properties])
-    }
+    missing = {}
+    for rule, properties in _NEEDED.items():
+        resources = [resource for resource in rule.resources if "/" not in resource]
+        if rule.verbs == WRITES and all(resource in with_bodies for resource in resources):
+            continue  # The policy already logs these writes.
+        if names := [name for name in unchecked if name in properties]:
+            missing[str(rule)] = names
+    return missing
 
 
 def rules_for_controllers(unchecked: Iterable[Rule], with_bodies: Container[str]) -> dict[str, list[str]]:
-    """As `missing_rules` for rules about controllers, with one rule of the policy for each API group."""
+    """Do what `missing_rules` does for unchecked rules about controllers, with one policy rule for each API group."""
     resources: dict[str, dict[str, None]] = defaultdict(dict)
     ids: dict[str, dict[str, None]] = defaultdict(dict)
     for rule in unchecked:

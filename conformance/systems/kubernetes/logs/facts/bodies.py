@@ -1,4 +1,9 @@
-"""Reads the bodies of writes: their preconditions and options."""
+"""Parses the request body of a logged write for its preconditions and options.
+
+To check optimistic concurrency, rules need the resourceVersion and UID that a client has required. Their position depends on
+the request: in `metadata` for an update, in DeleteOptions for a deletion or an eviction, and in an operation for a JSON patch.
+`body_of` gives the readers one `Body` for all of them. For speed, the rest of the object stays undecoded.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +62,10 @@ class _DeleteOptions(Fields, frozen=True):
 
 
 class _Created(Fields, frozen=True):
-    """Custom resources may have any value under the names of a Binding's and an Eviction's fields."""
+    """The body of a create, which may be a Binding or an Eviction.
+
+    Their fields stay raw, because a custom resource may have any value under the same names.
+    """
 
     kind: str = ""
     metadata: Preconditions | None = None
@@ -92,7 +100,7 @@ _NONE = Preconditions()
 
 
 def body_of(raw: Raw, verb: str) -> Body:
-    """What a write has sent. Raises ValidationError."""
+    """Parse the body of a write. Raise ValidationError if it is malformed."""
     if not raw:
         return NOTHING_SENT
     if verb == "create":
@@ -109,7 +117,7 @@ def body_of(raw: Raw, verb: str) -> Body:
         )
     sent = _changed(raw)
     if isinstance(sent, list):
-        values = {each.path: each.value for each in sent if each.op in ("test", "replace", "add") and isinstance(each.value, str)}
+        values = {step.path: step.value for step in sent if step.op in ("test", "replace", "add") and isinstance(step.value, str)}
         return Body(values.get("/metadata/resourceVersion", ""), values.get("/metadata/uid", ""), sent=sent)
     if sent is None or sent.metadata is None:
         return Body(sent=sent)
@@ -128,8 +136,10 @@ def _creation(raw: Raw) -> Body:
 
 
 def deleted_uid(details: Raw) -> str:
-    """The uid in the Status with which a server responds to a deletion."""
-    return ((_preconditions(details) if details else None) or _NONE).uid or ""
+    """Return the UID in the details of the Status with which a server responds to a deletion, or ""."""
+    if not details:
+        return ""
+    return (_preconditions(details) or _NONE).uid or ""
 
 
 def has_finalizers_in_spec(resource: str, content: bytes) -> bool:

@@ -1,4 +1,12 @@
-"""The clocks of machines: how much they differ, and between which revisions a request therefore took effect."""
+"""Relates the timestamps in logs to revisions of the store, allowing for clock skew between machines.
+
+Some checks need real time: a 404 has no resourceVersion, and a consistent read must include every write that ended before it
+started. But each log has its own clock. So timestamps of two logs prove an order only if they differ by more than a margin:
+CLOCKS_DIFFER_S, plus any skew that the order of revisions reveals.
+
+judge.py feeds `Clocks` the requests in revision order. Rules then ask it for the `Window` of a request, the range of revisions
+in which that must have taken effect.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +29,7 @@ _ended = attrgetter("ended")
 
 
 def seconds_between(begin: str, end: str) -> float | None:
-    """The time between two times in objects; None if one of them is not a time."""
+    """Return the seconds between two timestamps in objects, or None if one of them is not a timestamp."""
     try:
         return (datetime.fromisoformat(end) - datetime.fromisoformat(begin)).total_seconds()
     except (ValueError, TypeError):
@@ -29,7 +37,7 @@ def seconds_between(begin: str, end: str) -> float | None:
 
 
 def time_text(time: float) -> str:
-    """A time as Kubernetes writes it."""
+    """Format a time as Kubernetes writes it."""
     try:
         return datetime.fromtimestamp(time, UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
     except (ValueError, OverflowError):
@@ -38,10 +46,10 @@ def time_text(time: float) -> str:
 
 @dataclass(slots=True)
 class Clock:
-    """The times of one log.
+    """The clock of one log.
 
-    It `is_one` machine's if that is known, and `is_mixed` if the opposite is. `disorder` is the most by which a line is older
-    than an earlier one, as after a step of the clock.
+    `is_one` means that the log is known to come from one machine, and `is_mixed` that it is known to come from several.
+    `disorder` is the most by which a line is older than an earlier one, as after a step of the clock.
     """
 
     is_one: bool = False
@@ -60,7 +68,10 @@ class Clock:
 
 
 class Window(NamedTuple):
-    """A request took effect `after` one response, and `before` one write. None if the logs have no such line."""
+    """The range of revisions in which a request took effect: `after` one response, and `before` one write.
+
+    A bound is None if the logs have no such line. For `is_trusting`, see `Clocks.margin`.
+    """
 
     request: Request
     after: Request | None
@@ -79,17 +90,17 @@ class Window(NamedTuple):
 
 
 class Moment(Struct, gc=False):
-    """A change was made between the start of one write and the end of another, which may be its own."""
+    """Bounds on the time of a change: after the start of one write, and before the end of another. Both may be its own write."""
 
     after: Request | None
     before: Request | None = None
 
 
 class Clocks:
-    """Takes requests in the order of their versions, which is the order in which the store committed them.
+    """The clocks of all logs. It takes requests in revision order, which is the order in which the store committed them.
 
-    `shown_s` is by how much that order proves clocks to differ. It may still grow, so violations that rest on times are
-    confirmed when all is read. `now` is when the latest write began.
+    `shown_s` is the clock skew that this order has proven so far. It may still grow, so violations that depend on times are
+    confirmed at the end. `now` is when the latest write started.
     """
 
     def __init__(self) -> None:
@@ -101,12 +112,15 @@ class Clocks:
         self._moment: Moment | None = None
 
     def add(self, *, is_one: bool = False) -> int:
-        """The number of a new clock."""
+        """Add the clock of a log, and return its number."""
         self.all.append(Clock(is_one))
         return len(self.all) - 1
 
     def take(self, request: Request) -> Request | None:
-        """Take a response with a version. Returns a write with no later version that began after it on the same machine."""
+        """Record a response with a version.
+
+        If a write on the same machine started after it ended, and yet has no later version, return that contradicting write.
+        """
         clock = self._active.get(request.clock) or self._active.setdefault(request.clock, self.all[request.clock])
         responses = clock.responses
         writes = clock.writes
@@ -130,6 +144,7 @@ class Clocks:
         return later
 
     def _out_of_order(self, clock: Clock, request: Request) -> Request | None:
+        """Handle a response that ended before an earlier revision's write started. That is skew, unless both have one clock."""
         if not self._went_back:
             self.shown_s = max(self.shown_s, self.now - request.ended)
         if not clock.writes or clock.writes[-1].began <= request.ended + clock.disorder:
@@ -143,7 +158,7 @@ class Clocks:
         return bool(writes) and writes[-1].began >= request.began
 
     def go_back(self) -> None:
-        """Versions were given out twice, so that their order is not that of the writes."""
+        """Note that versions were issued twice, as after a restore, so that their order says nothing about clocks."""
         self.shown_s = 0.0
         self._went_back = True
 
@@ -156,9 +171,9 @@ class Clocks:
                 del self._active[number]
 
     def margin(self, clock: int, other: int, *, is_trusting: bool = False) -> float:
-        """The least difference between two times that proves their order.
+        """Return the least difference between times on two clocks that proves their order.
 
-        A log may have the lines of several servers. One who `is_trusting` takes it for one server's until that is disproven.
+        A log may have the lines of several servers. With `is_trusting`, it counts as one server's until that is disproven.
         """
         own = self.all[clock]
         if clock == other and not own.is_mixed and (own.is_one or is_trusting):
@@ -170,7 +185,7 @@ class Clocks:
         return second.began - first.ended > self.margin(first.clock, second.clock, is_trusting=is_trusting)
 
     def window(self, request: Request, *, is_trusting: bool = False) -> Window:
-        """Between which of the requests taken so far this one took effect."""
+        """Return between which of the requests recorded so far this one took effect."""
         after = before = None
         for number, clock in self._active.items():
             margin = self.margin(number, request.clock, is_trusting=is_trusting)
@@ -189,7 +204,7 @@ class Clocks:
         return all(self.precedes(first, second, is_trusting=is_trusting) for first, second in pairs if first and second)
 
     def find_common_time(self) -> tuple[float, float]:
-        """Return from when until when the most audit logs run at the same time. Rotated files follow each other."""
+        """Return the start and end of the period that the most audit logs cover together. Rotated files do not overlap."""
         spans = [(clock.earliest, clock.latest) for clock in self.all if clock.earliest]
         counts = {time: sum(begin <= time <= end for begin, end in spans) for span in spans for time in span}
         most = max(counts.values(), default=0)
@@ -203,7 +218,7 @@ class Clocks:
         return any(request.began - margin <= end <= request.ended + margin for end in ends)
 
     def moment(self, write: Request | None) -> Moment:
-        """When the latest change was made. If no log has its write, the writes before and after it tell."""
+        """Return when the latest change was made. If no log has its write, the writes before and after it bound the time."""
         if write is not None:
             return Moment(write, write)
         self._moment = self._moment or Moment(self._previous)

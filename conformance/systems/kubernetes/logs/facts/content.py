@@ -1,4 +1,9 @@
-"""Compares the JSON of objects, as far as two correct responses must agree."""
+"""Compares two logged copies of the same version of an object, ignoring the differences that are legitimate.
+
+One resourceVersion must always have the same content, whether it comes from a write, a list or a watch. But the JSON may
+differ: items of lists have no `kind`, managedFields may be omitted, one copy may have only metadata or another API version, and
+empty values may be left out. `compare` normalizes these, so that the rules report only real differences.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +46,7 @@ class Difference(NamedTuple):
 
 
 def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> Iterator[Difference]:
-    """The fields in which two sightings of a version differ."""
+    """Yield the fields in which two copies of a version differ. A form is an apiVersion, PARTIAL, REDUCED, or "" if unknown."""
     if _is_part(first, second) or _is_part(second, first):
         return
     one = _comparable(first)
@@ -52,13 +57,13 @@ def compare(first: bytes, first_form: str, second: bytes, second_form: str) -> I
         first_form, second_form = (form if form == PARTIAL else "" for form in (first_form, second_form))
     if first_form != second_form and ((first_form and second_form) or PARTIAL in (first_form, second_form)):
         # Conversion between API versions changes all but the metadata, and keeps in annotations what a version lacks.
-        one, other = ({"metadata": {**each["metadata"], "annotations": None}} for each in (one, other))
+        one, other = ({"metadata": {**value["metadata"], "annotations": None}} for value in (one, other))
     if _canonical(one) != _canonical(other):
         yield from differences((), one, other)
 
 
 def _is_part(part: bytes, whole: bytes) -> bool:
-    """Whether the bytes alone prove that one is the other as an item of a list, which lacks its kind, or as its metadata."""
+    """Whether the bytes alone show that `part` is `whole` without its kind, as in a list, or is only its metadata."""
     kind = _KIND.match(whole)
     if kind is None:
         return False
@@ -68,7 +73,10 @@ def _is_part(part: bytes, whole: bytes) -> bool:
 
 
 def _comparable(content: bytes) -> dict[str, Any]:
-    """Items of lists have no kind, and audit policies, kubectl and recorders omit managedFields."""
+    """Decode an object without the fields that a copy may lack.
+
+    Items of lists have no kind, and audit policies, kubectl and recorders omit managedFields.
+    """
     value: dict[str, Any] = msgspec.json.decode(content)
     metadata = value.setdefault("metadata", {})
     for part, field in ((value, "kind"), (value, "apiVersion"), (metadata, "managedFields"), (metadata, "selfLink")):
@@ -80,7 +88,7 @@ _canonical = msgspec.json.Encoder(order="sorted").encode
 
 
 def differences(path: Path, one: Any, other: Any) -> Iterator[Difference]:
-    """The fields in which two values differ."""
+    """Yield the fields in which two JSON values differ."""
     if isinstance(one, dict | None) and isinstance(other, dict | None):
         one = one or {}
         other = other or {}
@@ -94,7 +102,7 @@ def differences(path: Path, one: Any, other: Any) -> Iterator[Difference]:
 
 
 def _is_equal(one: Any, other: Any) -> bool:
-    """In Python, unlike in JSON, true equals 1."""
+    """Whether two JSON values are equal. Python's `==` alone would take true for 1."""
     return bool(one == other) and isinstance(one, bool) == isinstance(other, bool)
 
 

@@ -1,4 +1,9 @@
-"""The revisions in which watches have every change of an object."""
+"""An index of the revision ranges in which recorded watches have delivered every change.
+
+Logs have gaps, so a missing line normally proves nothing. But if a watch of pods was open from revision 100 to 200 and
+delivered no event for a pod, that pod did not change in between. The history asks `covers` to draw this conclusion, and the
+rule about lost events asks `streams` which watches should have delivered a change.
+"""
 
 from __future__ import annotations
 
@@ -14,9 +19,10 @@ Scope = tuple[str, str]
 
 
 class Coverage:
-    """`names` are those of the streams that cover anything.
+    """The ranges (spans) of all watch streams, by resource and namespace.
 
-    It `is_total` for a single watch that is checked while it goes on: no change of its objects is missing.
+    `names` has the streams that cover anything, by number. `is_total` is set when a single watch is checked as it arrives: then
+    no change of its objects is missing.
     """
 
     def __init__(self) -> None:
@@ -57,7 +63,7 @@ class Coverage:
         return index > 0 and end <= spans[index - 1].end
 
     def streams(self, resource: str, name: str, at: int) -> list[int]:
-        """The streams that must have a change. Versions are given in ascending order."""
+        """Return the streams that must have delivered a change. Calls must come in ascending order of `at`."""
         scope = self._scope(resource, name)
         if scope not in self._ahead:
             self._ahead[scope] = self._of(scope)[::-1]
@@ -73,9 +79,10 @@ class Coverage:
         return scope if scope in self._spans else (resource, "")
 
     def _of(self, scope: Scope) -> list[Span]:
+        """Return the sorted spans that cover a scope: its own, those of all namespaces, and except for Events those of etcd."""
         resource = scope[0]
         scopes = {scope, (resource, ""), (resource if resource == EVENTS else EVERYTHING, "")}
-        return sorted(span for each in scopes for span in self._spans.get(each, ()))
+        return sorted(span for wider in scopes for span in self._spans.get(wider, ()))
 
 
 def _merged(spans: list[Span]) -> list[Span]:

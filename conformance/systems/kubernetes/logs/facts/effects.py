@@ -1,7 +1,10 @@
-"""Finds what an object lacks of the body of a write.
+"""Compares the body of an accepted write with the resulting object, to find a value that was sent but not stored.
 
-Servers fill in defaults, prune unknown fields and omit empty ones, so a field that is absent is usually no loss. An audit event
-does not tell a merge patch from a strategic one, so an item of a list may be at any position.
+Such a "loss" violates the property `write_takes_effect`: for example, a patch sets `replicas: 3`, and the response has 2. Most
+of this module rules out legitimate differences. Servers fill in defaults, prune unknown fields, omit empty ones and normalize
+quantities, and webhooks mutate objects. So an absent field is usually no loss.
+
+An audit event does not tell a merge patch from a strategic one, so an item of a list may be at any position.
 """
 
 from __future__ import annotations
@@ -40,19 +43,20 @@ _STORED = {
     **dict.fromkeys(("daemonsets", "replicasets", "statefulsets"), _TEMPLATE),
     **dict.fromkeys(("cronjobs", "jobs"), ("spec.suspend",)),
 }
+"""By resource, the fields outside the metadata that servers neither default nor prune."""
 _SET_BY_SERVERS = re.compile(
     r"\$.*|autoscaling\.alpha\..*|deprecated\.daemonset\..*|kubernetes\.io/metadata\.name|imagePullPolicy|serviceAccount"
     r"|terminationGracePeriodSeconds|tolerations|qosClass|podIPs?|clusterIPs?|ipFamil.*|lastPhaseTransitionTime"
 )
 """The directives of strategic merge patches, and the fields that kube-apiserver or its admission plugins may overwrite."""
 _REWRITTEN = frozenset({"certificatesigningrequests", "namespaces", "secrets"})
-"""Servers overwrite more of these than their metadata."""
+"""Servers may overwrite the fields of these resources, so only their metadata is compared."""
 _MUTATED = re.compile(rb'mutation\.webhook\.admission\.k8s\.io/(\w+)": ?"(?:[^"\\]|\\.)*mutated\\": ?true')
 Counts = Callable[[Difference], bool]
 
 
 def find_loss(body: Body, response: Document, resource: str, request: Request, annotations: Raw = NO_BODY) -> Difference | None:
-    """The first field that an accepted write has sent, that its object does not have, and that no webhook has changed."""
+    """Return the first field that an accepted write has sent, that its object lacks, and that no webhook has changed."""
     for part in _differing_parts(body, response, request):
         is_applied = request.verb != "update" and isinstance(body.sent, Sent) and bool(body.sent.kind)
         if loss := _first_loss(*part, partial(_counts, resource, is_applied, annotations)):
@@ -89,7 +93,7 @@ def is_stored(resource: str, difference: Difference) -> bool:
 
 
 def _differing_parts(body: Body, response: Document, request: Request) -> list[tuple[Path, Any, Any]]:
-    """The parts that a write has sent, as merge patches, each with its path and its value in the object."""
+    """Return (path, sent value as a merge patch, stored value) for each part of a write that may differ from the object."""
     sent = body.sent
     is_status = request.subresource == "status"
     if not isinstance(sent, Sent):
@@ -97,7 +101,12 @@ def _differing_parts(body: Body, response: Document, request: Request) -> list[t
     if not is_status and sent.metadata and not sent.metadata.finalizers and _read_raw(sent) == _read_raw(response):
         return []  # Most updates return byte for byte.
     found = []
-    readers = _STATUS if is_status else _PARTS if sent.metadata is None else _ALL
+    if is_status:
+        readers = _STATUS
+    elif sent.metadata is None:
+        readers = _PARTS
+    else:
+        readers = _ALL
     for path, read in readers.items():
         if (raw := read(sent)) and raw != (stored := read(response)):
             wanted = _decode(raw)
@@ -115,14 +124,14 @@ def _decode(part: Raw | tuple[str, ...] | None) -> Any:
 
 
 def _operations(operations: list[Operation], response: Document, parts: Readers) -> Iterator[tuple[Path, Any, Any]]:
-    """The steps of a JSON patch that no later one overwrites."""
-    changes = [each for each in operations if each.op != "test"]
+    """Yield the steps of a JSON patch that no later one overwrites, in the form of `_differing_parts`."""
+    changes = [step for step in operations if step.op != "test"]
     for number, operation in enumerate(changes, 1):
         path = _path_of(operation.path)
         wanted = operation.value
         part = path[: 2 if path[:1] == ("metadata",) else 1]
-        later = [_path_of(pointer) for each in changes[number:] for pointer in (each.path, each.from_) if pointer]
-        if part in parts and not operation.from_ and not any(_overlap(path, each) for each in later):
+        later = [_path_of(pointer) for step in changes[number:] for pointer in (step.path, step.from_) if pointer]
+        if part in parts and not operation.from_ and not any(_overlap(path, later_path) for later_path in later):
             for key in reversed(path[len(part) :]):
                 wanted = [wanted] if isinstance(key, int) else {key: wanted}
             yield part, wanted, _decode(parts[part](response))
@@ -139,13 +148,15 @@ def _overlap(one: Path, other: Path) -> bool:
 
 
 def _mutated_paths(annotations: bytes) -> Iterator[Path]:
-    """What webhooks have changed: anything, unless their patch is logged (Kubernetes, "Dynamic admission control")."""
+    """Yield the paths that webhooks have changed: the root, unless their patch is logged (Kubernetes, "Dynamic admission
+    control").
+    """
     for call in _MUTATED.findall(annotations):
         patch = msgspec.json.decode(annotations, type=dict[str, Any]).get(f"patch.webhook.admission.k8s.io/{call.decode()}", "")
         yield from map(_path_of, re.findall(r'"(?:path|from)": ?"([^"]*)"', str(patch)) or [""])
 
 
-def _first_loss(path: Path, wanted: Any, value: Any, counts: Counts) -> Difference | None:
+def _first_loss(path: Path, wanted: Any, value: Any, is_real: Counts) -> Difference | None:
     if isinstance(wanted, dict):
         if not isinstance(value, dict | None):
             return None
@@ -153,37 +164,45 @@ def _first_loss(path: Path, wanted: Any, value: Any, counts: Counts) -> Differen
             stored = value.get(key) if value else None
             if part == stored or _SET_BY_SERVERS.fullmatch(key):
                 continue
-            if loss := _first_loss((*path, key), part, stored, counts):
+            if loss := _first_loss((*path, key), part, stored, is_real):
                 return loss
         return None
     if isinstance(wanted, list):
-        is_lost = isinstance(value, list | None) and not all(_has_item(path, each, value or [], counts) for each in wanted)
+        is_lost = isinstance(value, list | None) and not all(_has_item(path, item, value or [], is_real) for item in wanted)
         is_lost = is_lost and not _repeats_key(wanted)
     else:
         is_lost = wanted != value and bool(wanted or value) and not _is_normalised(wanted, value)
-    return loss if is_lost and counts(loss := Difference(path, wanted, value)) else None
+    if not is_lost:
+        return None
+    loss = Difference(path, wanted, value)
+    return loss if is_real(loss) else None
 
 
 def _repeats_key(items: list[Any]) -> bool:
-    """A strategic merge patch keeps only one of the items that have the same key, such as a port with two protocols."""
-    keys = [each.get("containerPort") or each.get("port") or each.get("name") or each for each in items if type(each) is dict]
+    """Whether items share a merge key, such as one port with two protocols. A strategic merge patch keeps only one of them."""
+    keys = [item.get("containerPort") or item.get("port") or item.get("name") or item for item in items if type(item) is dict]
     return any(keys.count(key) > 1 for key in keys)
 
 
-def _has_item(path: Path, wanted: Any, items: list[Any], counts: Counts) -> bool:
+def _has_item(path: Path, wanted: Any, items: list[Any], is_real: Counts) -> bool:
     if wanted is None or wanted in items:
         return True
     if not isinstance(wanted, dict):
-        return any(_first_loss(path, wanted, item, counts) is None for item in items)
+        return any(_first_loss(path, wanted, item, is_real) is None for item in items)
     for item in items:  # most items have only gained fields, which is fast to find
         if type(item) is dict and wanted.items() <= item.items():
             return True
-    is_present = any(_first_loss((*path, 0), wanted, item, counts) is None for item in items)
-    return not is_present if wanted.get("$patch") == "delete" else is_present or "$patch" in wanted
+    is_present = any(_first_loss((*path, 0), wanted, item, is_real) is None for item in items)
+    if wanted.get("$patch") == "delete":
+        return not is_present
+    return is_present or "$patch" in wanted
 
 
 def _is_normalised(wanted: Any, value: Any) -> bool:
-    """Servers write times in UTC and whole seconds, and quantities in a canonical form, rounded up to thousandths."""
+    """Whether a stored value is only the normal form of the sent one.
+
+    Servers write times in UTC and whole seconds, and quantities in a canonical form, rounded up to thousandths.
+    """
     if not isinstance(value, str) or wanted is None or value[:1].isalpha():
         return False
     if (seconds := seconds_between(wanted, value)) is not None:

@@ -1,9 +1,13 @@
-"""What the logs of a control plane contain, whatever their format.
+"""The records that readers extract from log lines, and that the rest of the log checker works on.
 
-A `Sighting` is one version of one object, a `Listing` the names in a list, and an `Outcome` a response without a version. The
-first two are checked in the order of their resourceVersions, `at`, which is the only order that all servers share.
+Audit logs, watches, etcd's events and clients' logs all reduce to three kinds of fact:
 
-`place` is the number of a line over all files. Times are seconds since the epoch, on the `clock` with that number.
+- A `Sighting` is one observation of one version of an object, such as the response to an update, or a watch event.
+- A `Listing` is the response to a list, with the names and versions of its items.
+- An `Outcome` is a response without a resourceVersion, such as a 404 or an accepted binding.
+
+The first two are checked in the order of their resourceVersion, `at`, which is the only order that all servers share. `place`
+is a line number, counted over all files. Times are seconds since the epoch, on the clock with the number `clock` (clocks.py).
 """
 
 from __future__ import annotations
@@ -36,9 +40,11 @@ NO_ACTOR = 0
 
 
 class Request(Struct, array_like=True, gc=False):
-    """A request with its times. `at` is the version in its response, and `expected` the one that it has sent; 0 if there is none.
+    """A request with its start and end times.
 
-    It `is_new` if it has certainly made that version. A patch or a second deletion may change nothing, and return an old one.
+    `at` is the resourceVersion in its response, and `expected` the one that it has sent as a precondition; 0 if there is none.
+    `is_new` means that it has certainly created version `at`. A patch or a second deletion may change nothing, and return an
+    old one.
     """
 
     at: int
@@ -55,14 +61,15 @@ class Request(Struct, array_like=True, gc=False):
     """The controller, component or user, if an audit log has the request."""
     subresource: str = ""
     replicas: int | None = None
-    """Those in the response of the subresource `scale`."""
+    """The replicas in the response of the subresource `scale`."""
 
 
 class Sighting(Struct, array_like=True, gc=False, tag=0):
-    """A version of the object `name`, which is NAMESPACE/NAME.
+    """One observation of a version of the object `name`, which is NAMESPACE/NAME.
 
-    `content` is its JSON, if the line has it, and `form` the apiVersion of that. `request` is a write, or a read of the latest
-    state. The version was still the latest at the revision `until`. A stream that may have a selector has it in its `leg`.
+    `content` is its JSON, if the line has it, and `form` the apiVersion of that, or PARTIAL or REDUCED. `request` is a write,
+    or a read of the latest state. The version was still the latest at the revision `until`. If a `stream` that may have a
+    selector has delivered it, `leg` numbers the uninterrupted part of that stream (streams.py).
     """
 
     at: int
@@ -89,7 +96,7 @@ class Sighting(Struct, array_like=True, gc=False, tag=0):
 
 
 class Scope(Struct, array_like=True, gc=False, frozen=True):
-    """The objects that a list is about."""
+    """The namespace, label selector and field selector of a list."""
 
     namespace: str = ""
     labels: str = ""
@@ -142,7 +149,7 @@ SUCCESSES = frozenset({BOUND, DELETING, REMOVED, ACCEPTED})
 
 
 class Outcome(Struct, array_like=True, gc=False, tag=2):
-    """A response without a version, which only its times place in the history.
+    """A response without a resourceVersion. Only its timestamps locate it in the history.
 
     `node` is the target of a binding, and `sent` the body of a write.
     """

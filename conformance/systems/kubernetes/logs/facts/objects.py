@@ -1,4 +1,9 @@
-"""Objects of the API: how they are named, and the fields that rules are about."""
+"""Typed, partial views of Kubernetes objects for the log checker, and helpers that name resources.
+
+Decoding every object of a long log completely would be slow. These msgspec structs declare only the fields that logs/rules/
+reads, such as a pod's nodeName or a Lease's holder. The decoder skips all others, and a `Raw` field stays bytes until it is
+needed. `Document` is what readers decode from any response, and DECODERS has the richer types of some resources.
+"""
 
 from __future__ import annotations
 
@@ -15,25 +20,25 @@ EVENTS = "events"
 """Events are often kept in another etcd, so their versions are not compared with those of other resources."""
 NODE_LEASES = "kube-node-lease"
 IN_NODE_LEASES = f"{NODE_LEASES}/"
-"""How the name of a node's Lease begins."""
+"""The prefix of NAMESPACE/NAME for a node's Lease."""
 TERMINAL = ("Succeeded", "Failed")
 """The phases in which a pod uses no resources any more."""
 
 
 def version_of(text: str) -> int:
-    """A resourceVersion as a number, or 0 if it is not one."""
+    """Return a resourceVersion as a number, or 0 if it is not one."""
     return int(text) if text.isdecimal() and len(text) < 19 else 0
 
 
 @lru_cache(maxsize=1024)
 def resource_named(resource: str, group: str) -> str:
-    """The resource, with its group if it is not one of Kubernetes' own: custom resources and metrics may have the same names."""
+    """Return a resource's name, with its group unless it is built in: custom resources and metrics may reuse built-in names."""
     is_own = "." not in group or (group.endswith(".k8s.io") and not group.endswith("metrics.k8s.io"))
     return resource if is_own else f"{resource}.{group}"
 
 
 def resource_of(kind: str, api_version: str) -> str:
-    """The resource of a kind, named as most are."""
+    """Return the resource of a kind by the usual rules for plurals, such as `ingresses` for Ingress."""
     name = kind.lower()
     if name.endswith(("s", "x", "ch", "sh")) and name != "endpoints":
         name += "es"
@@ -67,16 +72,16 @@ KINDS = {resource_of(name, ""): Kind(name, group) for group, names in _GROUPS.it
 
 
 def described(resource: str, name: str) -> str:
-    """An object in a sentence."""
+    """Return how messages refer to an object, such as "pods default/web"."""
     return f"{resource} {name.removeprefix('/')}"
 
 
 class Fields(Struct, rename="camel", gc=False, frozen=True):
-    """A part of an object."""
+    """The base of all partial views. It maps snake_case attributes to camelCase JSON fields."""
 
 
 class Metadata(Fields, frozen=True, omit_defaults=True):
-    """What changes from version to version."""
+    """The metadata that rules compare from version to version."""
 
     generation: int = 0
     creation_timestamp: str | None = None
@@ -91,7 +96,7 @@ class Metadata(Fields, frozen=True, omit_defaults=True):
 
 
 class DocumentMetadata(Metadata, frozen=True):
-    """Also what identifies a version or a page of a list."""
+    """Metadata that also identifies a version, or a page of a list."""
 
     name: str = ""
     namespace: str = ""
@@ -105,7 +110,7 @@ class DocumentMetadata(Metadata, frozen=True):
 
 
 class Object(Fields, frozen=True):
-    """Any object. Those of the resources below have more."""
+    """An object of any kind. The subclasses below add fields for some resources."""
 
     metadata: Metadata = Metadata()
 
@@ -133,7 +138,7 @@ class Document(Parts, frozen=True):
 
 
 class LeaseSpec(Fields, frozen=True, omit_defaults=True):
-    """client-go's electors count `lease_transitions`. Other electors may not."""
+    """The spec of a Lease. client-go's electors count `lease_transitions`; other electors may not."""
 
     holder_identity: str | None = None
     lease_duration_seconds: int | None = None

@@ -1,4 +1,9 @@
-"""Sorts facts. Many of them wait on disk, so that memory does not grow with the logs."""
+"""An external merge sort for facts, so that memory does not grow with the size of the logs.
+
+The checker needs the facts of all files in the order of their resourceVersions or end times. `Ordered` collects facts, sorts
+each run of RUN_BYTES, writes it in small batches to a temporary file (`Spill`), and at the end merges the batches. Worker
+processes write to a shared Spill, and send their parent only the positions of their batches.
+"""
 
 from __future__ import annotations
 
@@ -19,11 +24,11 @@ import msgspec
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Fact, Sighting
 
 RUN_BYTES = 16 << 20
-"""Facts of this size are sorted in memory and written together."""
+"""This many bytes of facts are sorted in memory and written together."""
 FACT_BYTES = 800
 """The size of the Python objects of a fact, without its bodies."""
 BATCH = 200
-"""Facts that are written and read at a time."""
+"""This many facts are written and read at a time."""
 
 AnyFact = TypeVar("AnyFact", bound=Fact)
 Key = Callable[[Any], Any]
@@ -45,7 +50,7 @@ class Spill:
         weakref.finalize(self, self._file.close)
 
     def write(self, batch: list[Any], key: Key) -> Extent:
-        """Append a batch, which loses its repeated contents."""
+        """Append a batch. This clears the repeated contents in the given facts; `read` restores them."""
         first = key(batch[0])
         data = _encode((batch, _omit_repeated(batch)))
         fcntl.lockf(self._file, fcntl.LOCK_EX)
@@ -93,9 +98,9 @@ class _Batch(NamedTuple):
 
 
 class Ordered(Generic[AnyFact]):
-    """Takes facts in any order, and returns them in that of a field, once; equal ones in the order in which they were added.
+    """A stable sorter: it takes facts in any order, and can be iterated once in the order of their `field`.
 
-    They are returned in lists, since there are many of them. The first ones, of `in_memory` bytes, are never written.
+    For speed, iteration yields lists of facts. The first `in_memory` bytes of facts are never written to disk.
     """
 
     def __init__(self, field: str, in_memory: float = RUN_BYTES) -> None:
@@ -146,7 +151,7 @@ class Ordered(Generic[AnyFact]):
     def _take_batches(self) -> list[list[AnyFact]]:
         facts = sorted(self._facts, key=self._key)
         self._facts = []
-        return [facts[begin : begin + BATCH] for begin in range(0, len(facts), BATCH)]
+        return [facts[start : start + BATCH] for start in range(0, len(facts), BATCH)]
 
     def _add_batch(self, first: Any, load: Callable[[], list[AnyFact]]) -> None:
         self._batches.append(_Batch(first, len(self._batches), load))

@@ -1,6 +1,11 @@
-"""Which requests belong to one process, and which processes compete for a Lease.
+"""Infers from audit logs which requests come from the same process, and which processes compete for a Lease.
 
-An audit event names no process. It has a user, an address, a user agent, the id of a credential, and its API server.
+To detect a former leader that still writes, a write must be attributed to a candidate of an election. But an audit event names
+no process, and one controller manager uses many service accounts. An event has only a user, an address, a user agent, the id of
+a credential, and its API server: together an `Actor`.
+
+Readers record actors and their requests for Leases in `Processes`. The rules about leader election then ask for an actor's
+`Role`, which also says if the attribution is ambiguous.
 """
 
 from __future__ import annotations
@@ -16,15 +21,15 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import CONTROLLER_A
 
 COMPONENTS = frozenset({"kube-controller-manager", "cloud-controller-manager", "kube-scheduler"})
 NO_ELECTORS = frozenset({"kubectl", "helm", "kube-apiserver"})
-"""They may write a Lease without holding it."""
+"""These clients may write a Lease without taking part in its election."""
 LOOPBACK = ("127.", "::1")
 
 
 class Actor(NamedTuple):
     """The sender of a request.
 
-    `product` begins its user agent. `credential` is a certificate or the pod of a token. `token` is the id of a token that a
-    component may have requested for one of its controllers. `server` is the number of the log's clock.
+    `product` is the first part of its user agent. `credential` is a certificate or the pod of a token. `token` is the id of a
+    token that a component may have requested for one of its controllers. `server` is the number of the log's clock.
     """
 
     user: str
@@ -44,10 +49,10 @@ class Actor(NamedTuple):
 
 
 class Role(NamedTuple):
-    """The part of an actor in the election for a Lease.
+    """How an actor's process takes part in the election for a Lease.
 
-    It may have been any of the holders in `identities`. It `is_ambiguous` if it may be either of two processes, and it
-    `has_rivals` if the logs have a candidate that is certainly another process.
+    `identities` are the values of holderIdentity that may be its own. `is_ambiguous` means that the actor may be either of two
+    processes, and `has_rivals` that the logs have a candidate which is certainly another process.
     """
 
     lease: str
@@ -57,7 +62,7 @@ class Role(NamedTuple):
 
 
 class Processes:
-    """Readers note all that they find. Questions are asked when all is read."""
+    """The registry of actors. Readers fill it, and it may be queried only after all logs are read."""
 
     def __init__(self) -> None:
         self.actors = [Actor("a client")]
@@ -71,7 +76,7 @@ class Processes:
         """By Lease and actor, the first and last time of a request."""
         self._electors: set[tuple[str, int]] = set()
 
-    # The caches are made at the first question, since a worker could not send them to its parent.
+    # The caches are created at the first query, since a worker could not send them to its parent.
     @cached_property
     def roles(self) -> Callable[[int], tuple[Role, ...]]:
         return cache(self._roles)
@@ -81,19 +86,19 @@ class Processes:
         return cache(self._find_candidates)
 
     def number(self, actor: Actor) -> int:
-        """The number by which requests refer to an actor."""
+        """Return the number by which requests refer to an actor, and register the actor if it is new."""
         if actor not in self._numbers:
             self._numbers[actor] = len(self.actors)
             self.actors.append(actor)
         return self._numbers[actor]
 
     def note_token(self, token: str, requester: int) -> None:
-        """A token of a service account was issued to an actor."""
+        """Record that a service account token was issued to an actor."""
         if self.actors[requester].product in COMPONENTS:
             self._requesters[token] = requester
 
     def note_lease(self, lease: str, actor: int, time: float, *, is_elector: bool, holder: str = "") -> None:
-        """An actor has read a Lease, or written `holder` into it. It `is_elector` if its user agent says so."""
+        """Record that an actor has read a Lease, or written `holder` into it. It `is_elector` if its user agent says so."""
         if self.actors[actor].product in NO_ELECTORS:
             return
         first, last = self._seen[lease].get(actor, (time, time))
@@ -104,7 +109,7 @@ class Processes:
             self._electors.add((lease, actor))
 
     def merge(self, later: Processes, numbers: Mapping[int, int]) -> None:
-        """Add the notes about later lines. `numbers` has the number of each of their actors, by the one that it has there."""
+        """Add what a worker has recorded for later lines. `numbers` maps its actor numbers to ours."""
         self.without_bodies |= later.without_bodies
         self._requesters |= {token: numbers[actor] for token, actor in later._requesters.items()}
         for lease, seen in later._seen.items():
@@ -116,18 +121,18 @@ class Processes:
                 self.holders[lease].setdefault(holder, set()).update(numbers[actor] for actor in actors)
 
     def identity(self, actor: int) -> str:
-        """What stands for the holderIdentity of an actor where the logs do not have that."""
+        """Return a substitute for an actor's holderIdentity, for logs that do not have it."""
         return repr(self.actors[actor]._replace(token="", server=0))
 
     def role(self, actor: int, lease: str) -> Role | None:
-        """The part of an actor in one election, if it has one."""
+        """Return an actor's role in one election, if it has one."""
         for role in self.roles(actor):
             if role.lease == lease:
                 return role
         return None
 
     def _roles(self, number: int) -> tuple[Role, ...]:
-        """The elections in which an actor's process takes part."""
+        """Return a role for each election in which an actor's process takes part."""
         if number == NO_ACTOR:
             return ()
         number = self._requesters.get(self.actors[number].token, number)
@@ -138,36 +143,38 @@ class Processes:
 
     def _role(self, lease: str, same: set[int]) -> Role:
         identities = frozenset(identity for identity, actors in self.holders[lease].items() if actors & same)
-        is_ambiguous = any(not same <= self._same(each, lease) for each in same)
+        is_ambiguous = any(not same <= self._same(candidate, lease) for candidate in same)
         return Role(lease, identities, is_ambiguous, bool(self._candidates(lease) - same))
 
     def _find_candidates(self, lease: str) -> set[int]:
-        """The electors, and the readers of the Lease that are named like one but for a number."""
+        """Return the electors of a Lease, and those of its readers whose names differ from an elector's only in digits."""
         electors = {actor for actor in self._seen[lease] if (lease, actor) in self._electors}
-        kinds = {_kind(self.actors[each]) for each in electors}
+        kinds = {_kind(self.actors[elector]) for elector in electors}
         return {actor for actor in self._seen[lease] if _kind(self.actors[actor]) in kinds}
 
     def _is_replica(self, actor: Actor, lease: str) -> bool:
-        others = [self.actors[each] for each in self._candidates(lease)]
+        others = [self.actors[candidate] for candidate in self._candidates(lease)]
         return actor.product in COMPONENTS and any(_is_same_component(actor, other) for other in others)
 
     def _same(self, number: int, lease: str) -> set[int]:
-        """The candidates for a Lease that may be the process of an actor."""
+        """Return the candidates for a Lease that may be the same process as an actor."""
         actor = self.actors[number]
-        seen = self._seen[lease]
-        same = {each for each in self._candidates(lease) if _may_be_one(actor, self.actors[each])}
-        here = [each for each in same if self.actors[each].server == actor.server]
-        if not all(len({self.actors[each].server for each in actors}) == 1 for actors in self.holders[lease].values()):
+        spans = self._seen[lease]
+        same = {candidate for candidate in self._candidates(lease) if _may_be_one(actor, self.actors[candidate])}
+        on_same_server = [candidate for candidate in same if self.actors[candidate].server == actor.server]
+        if not all(len({self.actors[candidate].server for candidate in actors}) == 1 for actors in self.holders[lease].values()):
             return same  # a holder has used several servers
 
         def is_elsewhere(other: int) -> bool:
             # Behind a load balancer, the clients of service accounts have other connections than the elector, to any server.
             is_tied = actor.address.startswith(LOOPBACK) or actor.user == self.actors[other].user
             # Logs that follow each other in time may be rotated files of one server.
-            overlaps = any(seen[each][0] <= seen[other][1] and seen[other][0] <= seen[each][1] for each in here)
-            return other not in here and is_tied and overlaps
+            overlaps = any(
+                spans[candidate][0] <= spans[other][1] and spans[other][0] <= spans[candidate][1] for candidate in on_same_server
+            )
+            return other not in on_same_server and is_tied and overlaps
 
-        return {each for each in same if not is_elsewhere(each)}
+        return {candidate for candidate in same if not is_elsewhere(candidate)}
 
 
 def _kind(actor: Actor) -> tuple[str, str]:

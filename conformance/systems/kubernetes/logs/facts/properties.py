@@ -1,4 +1,9 @@
-"""The properties of a control plane's logs, and the verdicts that rules give on them."""
+"""The table of the properties that `kubeproof check` verifies in Kubernetes logs, and the collector of their violations.
+
+PROPERTIES gives each property its id, its sentence for users, and what logs must contain for it to be checked. The rules in
+logs/rules/ report to `Findings` both violations and comparisons that succeeded. So verdicts.py can tell "holds" from "these
+logs could not have shown a violation".
+"""
 
 from __future__ import annotations
 
@@ -9,9 +14,9 @@ from typing import NamedTuple
 ONE_LEADER = "one_active_leader"
 """The id of the property that both audit logs and the ordinary logs of components can violate."""
 KEPT = 20
-"""So many violations of a property are reported."""
+"""At most this many violations of a property are reported."""
 SUSPECTED = 1000
-"""So many suspicions wait for the lines that may confirm them."""
+"""At most this many suspected violations wait for the lines that may confirm them."""
 
 
 class Property(NamedTuple):
@@ -222,14 +227,15 @@ class Finding(NamedTuple):
 
 
 def always() -> bool:
-    """The certainty of a violation that rests on no clock."""
+    """Return True. It is the `is_certain` of a violation that depends on no clock."""
     return True
 
 
 class Findings:
-    """`checked` are the properties for which a comparison was made that could have failed.
+    """What the rules have found, by property id.
 
-    `obstacles` say why a property does not hold although no violation is proven.
+    `found` has the violations. `checked` has the properties for which a comparison was made that could have failed. `obstacles`
+    say why a property cannot be reported as holding, although no violation is proven.
     """
 
     def __init__(self) -> None:
@@ -239,16 +245,18 @@ class Findings:
         self._suspected: deque[tuple[str, Finding, str]] = deque()
 
     def violated(self, id_: str, reason: str, *evidence: tuple[int, str], is_certain: Callable[[], bool] = always) -> None:
-        """Note a violation. Later lines may still raise doubts about it."""
+        """Record a violation. It is dropped again if later lines make `is_certain` false."""
         self.checked.add(id_)
         found = self.found[id_]
         if len(found) >= KEPT and not found[0].is_certain():
-            found[:] = [each for each in found if each.is_certain()]
+            found[:] = [finding for finding in found if finding.is_certain()]
         if len(found) < KEPT and is_certain():
             found.append(Finding(reason, evidence, is_certain))
 
     def suspected(self, id_: str, reason: str, *evidence: tuple[int, str], is_proven: Callable[[], bool], lacks: str) -> None:
-        """Note a violation that later lines may prove. If none does, the property is not checked: the logs lack something."""
+        """Record a violation that later lines may prove. If none does, the property is unchecked, and `lacks` says what is
+        missing.
+        """
         if is_proven():
             self.violated(id_, reason, *evidence)
             return
@@ -257,11 +265,11 @@ class Findings:
             self._decide()
 
     def end(self) -> None:
-        """All facts were taken."""
+        """Decide the remaining suspicions after the last fact, and drop the violations that are no longer certain."""
         while self._suspected:
             self._decide()
         for found in self.found.values():
-            found[:] = [each for each in found if each.is_certain()]
+            found[:] = [finding for finding in found if finding.is_certain()]
 
     def _decide(self) -> None:
         id_, (reason, evidence, is_proven), lacks = self._suspected.popleft()

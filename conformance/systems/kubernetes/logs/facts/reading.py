@@ -1,4 +1,9 @@
-"""What the readers of all kinds of logs share: their context, and the meaning of lists and errors."""
+"""The state and the helpers that the readers of all log formats share.
+
+An audit log and a client's log have different syntax, but a list response or an error status means the same in both. These
+functions turn such parts of the Kubernetes API into facts (facts.py). `Context` holds what readers accumulate across files,
+such as clocks and watch streams, and `Sorted` receives their facts.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ class Audited:
 
 
 class Context(NamedTuple):
-    """What readers add to, beside the facts that they return."""
+    """The state that readers add to, in addition to the facts that they return."""
 
     clocks: Clocks
     streams: Streams
@@ -58,7 +63,7 @@ class Sorted(NamedTuple):
 
 
 def document_in(where: str, content: bytes, place: int) -> Document:
-    """Decode a field of a line."""
+    """Decode the field `where` of a line as a Document. Raise Malformed, with the path of the wrong value."""
     try:
         return decode_document(content)
     except msgspec.ValidationError as error:
@@ -67,12 +72,12 @@ def document_in(where: str, content: bytes, place: int) -> Document:
 
 
 def form_of(document: Document) -> str:
-    """The form of an object, or of the items of a list."""
+    """Return the form of an object, or of the items of a list: PARTIAL, or else its apiVersion."""
     return facts.PARTIAL if document.kind.startswith("PartialObjectMetadata") else document.api_version
 
 
 def options_of(uri: str) -> dict[str, str]:
-    """The query of a request."""
+    """Return the query parameters of a request."""
     return dict(parse_qsl(uri.partition("?")[2])) if "?" in uri else {}
 
 
@@ -90,18 +95,18 @@ _rows = msgspec.json.Decoder(list[_Row] | None).decode
 
 
 def items_in(raw: Raw, resource: str, place: int, form: str = "") -> list[Sighting]:
-    """The items of a list."""
+    """Return a sighting for each item of a list."""
     return _sightings((_items(raw) if raw else None) or (), resource, place, form)
 
 
 def read_rows(table: Document, resource: str, place: int) -> tuple[list[Sighting], int]:
-    """The objects in a Table, and the number of its rows. With includeObject=None these have no objects."""
+    """Return the objects in a Table, and the number of its rows. With includeObject=None, rows have no objects."""
     rows = (_rows(table.rows) if table.rows else None) or ()
     return _sightings([row.object for row in rows if bytes(row.object) != b"null"], resource, place, ""), len(rows)
 
 
 def _sightings(items: Sequence[Raw], resource: str, place: int, form: str) -> list[Sighting]:
-    found = []
+    sightings = []
     for index, item in enumerate(items):
         content = bytes(item)
         document = document_in(f"items[{index}]", content, place)
@@ -109,32 +114,34 @@ def _sightings(items: Sequence[Raw], resource: str, place: int, form: str) -> li
         at = version_of(metadata.resource_version)
         name = f"{metadata.namespace}/{metadata.name}"
         if at:
-            found.append(
+            sightings.append(
                 Sighting(at, place, facts.LIST, facts.PRESENT, resource, name, metadata.uid, content, form or form_of(document))
             )
-    return found
+    return sightings
 
 
 def listed(listing: Listing, items: Sequence[Sighting]) -> list[Listing | Sighting]:
-    """The facts of a list whose items are known."""
+    """Link a list with its items, each of which was still the latest version at the list's revision. Return all their facts."""
     listing.items = [(item.name, item.at) for item in items]
     for item in items:
-        item.until, item.request = listing.at, listing.request
+        item.until = listing.at
+        item.request = listing.request
     return [listing, *items]
 
 
 def listing_of(request: Request, resource: str, namespace: str, options: dict[str, str]) -> Listing:
-    """A list, with the revisions that its options allow (Kubernetes, "API concepts: semantics for get and list")."""
+    """Return a Listing with the revisions that its options allow (Kubernetes, "API concepts: semantics for get and list")."""
     scope = Scope(namespace, options.get("labelSelector", ""), options.get("fieldSelector", ""))
     wanted = version_of(options.get("resourceVersion", ""))
     match = options.get("resourceVersionMatch")
     is_latest = "resourceVersion" not in options and "continue" not in options
     is_exact = match == "Exact" or (match is None and options.get("limit", "0") != "0")
-    return Listing(request.at, request.place, resource, None, scope, request if is_latest else None, wanted, wanted * is_exact)
+    newest = wanted if is_exact else 0
+    return Listing(request.at, request.place, resource, None, scope, request if is_latest else None, wanted, newest)
 
 
 def failure(verb: str, code: int, reason: str, message: str, name: str) -> str:
-    """What an error says about the object with this name, without its namespace."""
+    """Return what an error response says about an object, as the result of an Outcome. `name` has no namespace."""
     if not 400 <= code < 500 or code in (408, 499):  # the write may have been committed after the timeout
         return facts.UNKNOWN
     # Errors about the namespace, a quota or a resource that is not served have the same codes, and other messages.

@@ -1,8 +1,11 @@
-"""The fields of objects that `kubeproof record kubernetes` keeps.
+"""The allowlist of the object fields that `kubeproof record kubernetes` keeps, so that recordings leak no secrets.
 
-They are those that properties and selectors read, and a few that users' invariants often do. Any other field may have a secret,
-such as `env`, `args` or the annotation of `kubectl apply`. Lines say only that they are `reduced`, so a field that is added here
-needs another mark: older recordings would seem to lack it.
+It has the fields that properties and selectors read, and a few that users' invariants often do. Any other field may hold a
+secret, such as `env`, `args` or the annotation of `kubectl apply`. content.py applies the same filter to compare a recorded
+object with a whole one.
+
+Recorded lines say only that they are "reduced". So adding a field here needs a new mark: older recordings would seem to lack
+it.
 """
 
 from __future__ import annotations
@@ -10,7 +13,7 @@ from __future__ import annotations
 from typing import Any
 
 Selection = dict[str, Any]
-"""Names of fields, each with the selection of its own fields, [that of its items], or None for all of them."""
+"""Maps each kept field to None to keep all of it, to a Selection for an object, or to [Selection] for a list of objects."""
 
 
 def _whole(names: str) -> Selection:
@@ -42,11 +45,11 @@ KEPT: Selection = {
 
 
 def reduced(object_: dict[str, Any], kept: Selection = KEPT) -> dict[str, Any]:
-    """An object with the kept fields only."""
+    """Return an object with only the kept fields."""
     return {name: value if kept[name] is None else _part(value, kept[name]) for name, value in object_.items() if name in kept}
 
 
 def _part(value: Any, kept: Selection | list[Selection]) -> Any:
     if isinstance(kept, list):
-        return [_part(each, kept[0]) for each in value] if isinstance(value, list) else None
+        return [_part(item, kept[0]) for item in value] if isinstance(value, list) else None
     return reduced(value, kept) if isinstance(value, dict) else None

@@ -1,4 +1,8 @@
-"""Reads the label and field selectors in the query of a list or a watch."""
+"""Evaluates the label and field selectors of a logged list or watch, such as `app=web,tier in (a,b)`.
+
+Rules need this to decide whether an object should have been in a list, or delivered by a watch. The result has three values: a
+term that is not understood gives None instead of a guess, so it cannot cause a false violation.
+"""
 
 from __future__ import annotations
 
@@ -32,12 +36,14 @@ _decode_labels = msgspec.json.Decoder(_Labelled).decode
 def matches(content: bytes, labels: str, fields: str) -> bool | None:
     """Whether both selectors match an object; None if that depends on a term that is not understood."""
     value = msgspec.json.decode(content) if fields else _decode_labels(content)
-    own = at(value, "metadata", "labels")
-    results = [meets(term, own if isinstance(own, dict) else {}) if term else None for term in _read(labels)]
+    object_labels = at(value, "metadata", "labels")
+    results = [meets(term, object_labels if isinstance(object_labels, dict) else {}) if term else None for term in _read(labels)]
     for term in _read(fields):
         is_understood = term and term["key"] in _TEXT_FIELDS and len(term["values"]) == 1
         results.append(meets(term, {term["key"]: at(value, *term["key"].split(".")) or ""}) if is_understood else None)
-    return False if False in results else None if None in results else True
+    if False in results:
+        return False
+    return None if None in results else True
 
 
 @lru_cache(maxsize=1024)
@@ -51,5 +57,5 @@ def _read_term(term: str) -> Object:
         return {"key": found[2], "operator": "DoesNotExist" if found[1] else "Exists", "values": []}
     if found := _COMPARISON.fullmatch(term) or _MEMBERSHIP.fullmatch(term):
         operator = "NotIn" if found[2] in ("!=", "notin") else "In"
-        return {"key": found[1], "operator": operator, "values": [each.strip() for each in found[3].split(",")]}
+        return {"key": found[1], "operator": operator, "values": [value.strip() for value in found[3].split(",")]}
     return {}

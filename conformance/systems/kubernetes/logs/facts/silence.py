@@ -1,6 +1,8 @@
-"""Finds the recorded watches that stay open and deliver nothing, while other watches of their server go on.
+"""Detects stalled watches: those that stay open and deliver nothing, while other watches of their server make progress.
 
-A server that is paused or cut off from etcd delays all its watches, so only the others tell how far one should have come.
+A server that is paused or cut off from etcd delays all its watches, so elapsed time alone proves nothing. Only the other
+watches tell how far one should have come. When a stalled watch closes, this module stores that revision in `Stream.overdue`.
+The rule for `watch_makes_progress` then checks whether the watch has missed a change before it.
 """
 
 from __future__ import annotations
@@ -17,7 +19,7 @@ RECONNECT_S = 1.0
 
 
 class Silences:
-    """Takes the lines of one server's streams, and sets what is `overdue` in each."""
+    """Follows the streams of one server as their lines are read, and sets `overdue` in each."""
 
     def __init__(self) -> None:
         self._recent: deque[tuple[float, Delivered]] = deque()
@@ -26,7 +28,7 @@ class Silences:
         self._closed: dict[Stream, float] = {}
 
     def note_progress(self, stream: Stream, time: float, place: int) -> None:
-        """A stream has reached a later version."""
+        """Record that a stream has reached a later version."""
         stream.silent_since = time
         stream.overdue = None
         if stream.resource != EVENTS:
@@ -35,13 +37,13 @@ class Silences:
                 self._settled = self._recent.popleft()[1]
 
     def note_start(self, stream: Stream, time: float) -> None:
-        """A watch is opened."""
+        """Record that a watch was opened."""
         closed = self._closed.pop(stream, None)
         if closed is None or time - closed > RECONNECT_S:
             stream.silent_since = time
 
     def note_end(self, stream: Stream, time: float) -> None:
-        """A watch is closed. Without this line, the recording of the stream may have ended earlier."""
+        """Record that a watch was closed. Only this proves a stall: otherwise its recording may just have ended earlier."""
         if stream.silent_since is None or stream in self._closed:
             return
         self._closed[stream] = time

@@ -1,4 +1,9 @@
-"""Streams of watch events: what each has delivered, and between which versions it has delivered everything."""
+"""Tracks the state of each recorded watch while its events are read.
+
+A `Stream` is what an informer receives: a list, and the watches that continue it across reconnects. It remembers the last event
+of each object, against which rules/events.py checks the next one for order and duplicates. It also records its spans, the
+revision ranges in which it must have delivered every change. coverage.py combines the spans of all streams.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Sighting
 from kubeproof.conformance.systems.kubernetes.logs.facts.selectors import matches
 
 REMEMBERED = 10_000
-"""So many removed objects are remembered by each stream."""
+"""Each stream remembers this many removed objects."""
 EVERYTHING = "*"
 """The resource of a stream of etcd."""
 PRINTED = "PRINTED"
@@ -48,7 +53,7 @@ class Stream:
         self.shows_all = shows_all
         self.declared_namespace = ""
         self.selectors: tuple[str, str] | None = None
-        """Those for labels and for fields, if the recording names any."""
+        """The label selector and the field selector, if the recording names any."""
         self._namespaces: set[str] = set()
         self._check = check
         self.objects: dict[tuple[str, str], Delivered] = {}
@@ -82,15 +87,15 @@ class Stream:
         return None if self.shows_all else len(self.leg_ends)
 
     def selects(self, name: str, content: bytes) -> bool | None:
-        """Whether an object is one of those that the recording says the stream has; None if that cannot be told."""
+        """Whether an object matches the stream's declared namespace and selectors; None if that cannot be told."""
         if self.declared_namespace and not name.startswith(f"{self.declared_namespace}/"):
             return False
         return matches(content, *self.selectors) if self.selectors and content else None
 
     def restart(self, version: int, items: Iterable[Sighting] | None = None) -> None:
-        """The stream starts again from a version, with the items of a list if there is one."""
+        """Start again from a version, with the items of a list if there is one."""
         self._end_span()
-        self.objects = {(each.resource, each.name): Delivered(each.at, each.place, each.uid) for each in items or ()}
+        self.objects = {(item.resource, item.name): Delivered(item.at, item.place, item.uid) for item in items or ()}
         self._note_namespaces(name for _, name in self.objects)
         self.removed = {}
         self.begin = self.latest = self.resumed = version
@@ -100,7 +105,7 @@ class Stream:
         self.is_initial = not version
 
     def interrupt(self) -> None:
-        """The recording lacks a line, which may have been of this stream."""
+        """Forget what was delivered, because the recording lacks a line that may have belonged to this stream."""
         self._end_span()
         self.begin = 0
         self.is_listed = self.is_initial = False
@@ -109,7 +114,7 @@ class Stream:
         self.removed = {}
 
     def resume(self, version: int) -> None:
-        """A new watch delivers the changes after a version, again if it is an old one. Without one it begins with all objects."""
+        """Continue with a new watch from a version. An old version repeats changes, and 0 starts with all objects."""
         if not version or version < max(self.latest, self.bookmarked):
             self.restart(version)
         else:
@@ -118,20 +123,21 @@ class Stream:
             self.begin = self.begin or version
 
     def bookmark(self, event: Sighting) -> None:
-        """All changes up to a version have been delivered."""
+        """Check and record a bookmark, which says that all changes up to its version were delivered."""
         self._check(self, BOOKMARK, event)
         if event.at > self.bookmarked:
-            self.bookmarked, self.bookmark_place = event.at, event.place
+            self.bookmarked = event.at
+            self.bookmark_place = event.place
         self.begin = self.begin or event.at
         self.is_sorted = True
 
     def last_of(self, event: Sighting) -> Delivered | None:
-        """The last event with the name of this one."""
+        """Return the last event for the same object name as this one."""
         key = event.resource, event.name
         return self.objects.get(key) or self.removed.get(key)
 
     def take(self, type_: str, event: Sighting) -> None:
-        """Check an event, and take it into account."""
+        """Check an event, and record it."""
         self.is_sorted = self.is_sorted or type_ in ("MODIFIED", "DELETED")
         self._check(self, type_, event)
         key = (event.resource, event.name)
@@ -139,16 +145,20 @@ class Stream:
         self._note_namespaces((event.name,))
         self.objects.pop(key, None)
         self.removed.pop(key, None)
-        (self.removed if type_ == "DELETED" else self.objects)[key] = delivered
+        if type_ == "DELETED":
+            self.removed[key] = delivered
+        else:
+            self.objects[key] = delivered
         if len(self.removed) > REMEMBERED:
             del self.removed[next(iter(self.removed))]
         if self.is_sorted:
             self.begin = self.begin or event.at - 1
         if event.at >= self.latest:
-            self.latest, self.latest_place = event.at, event.place
+            self.latest = event.at
+            self.latest_place = event.place
 
     def all_spans(self) -> list[Span]:
-        """Between which versions nothing may be missing."""
+        """End the current span, and return all ranges of versions in which no event may be missing."""
         self._end_span()
         return self.spans
 
@@ -165,7 +175,10 @@ class Stream:
 
 
 def likely_namespace(resource: str, namespaces: set[str]) -> str:
-    """Recorders are rarely allowed to read all ConfigMaps or Secrets, and every cluster has some in several namespaces."""
+    """Return the namespace to which a stream of ConfigMaps or Secrets is probably limited, or "".
+
+    Recorders are rarely allowed to read all of these, and every cluster has some in several namespaces.
+    """
     return next(iter(namespaces)) if resource in ("configmaps", "secrets") and len(namespaces) == 1 else ""
 
 
@@ -180,11 +193,11 @@ class Streams:
         self.opened: list[Stream] = []
 
     def open(self, name: str, resource: str, *, shows_all: bool = True) -> Stream:
-        """A new stream."""
+        """Add a new stream, and return it."""
         self.opened.append(Stream(len(self.opened), name, resource, shows_all, self._check))
         return self.opened[-1]
 
     def interrupt(self) -> None:
-        """The recording lacks a line."""
+        """Interrupt all streams, because the recording lacks a line."""
         for stream in self.opened:
             stream.interrupt()

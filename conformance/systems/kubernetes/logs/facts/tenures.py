@@ -1,4 +1,9 @@
-"""Who has held which Lease when, and who has written without it."""
+"""Records of leadership from audit logs: who held a Lease when, and who wrote without holding it.
+
+A `Tenure` is one holder's period as leader. Kubernetes has no fencing, so a former leader can still write during its
+successor's tenure, and `Unfenced` collects such writes. The rules about leader election fill both, and incident/leases.py draws
+them on the timeline.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +13,7 @@ from typing import NamedTuple
 from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Request
 
 MARKED = 200
-"""So many writes of a former leader are kept with their lines. The others are only counted."""
+"""This many writes of a former leader are kept with their lines. The others are only counted."""
 
 
 class Line(NamedTuple):
@@ -47,13 +52,16 @@ class Unfenced:
         """Count a write. It may be in the logs twice."""
         line = Line(request.ended, request.place)
         self.latest = max(self.latest, line.time)
-        if all(each.time != line.time for each in self.writes):
+        if all(known.time != line.time for known in self.writes):
             self.count += 1
             if len(self.writes) < MARKED:
                 self.writes[line] = what
 
 
 def writing(verb: str, what: str) -> str:
-    """A write as the predicate of a sentence. A generated name is only in the body of the response."""
+    """Return a write as a verb phrase, such as "patches pods default/web".
+
+    A generated name is only in the body of the response. Without it, the phrase is like "creates pods in default".
+    """
     object_ = what.replace(" ", " in ").removesuffix("/") if what.endswith("/") else what
     return f"{verb}{'es' if verb == 'patch' else 's'} {object_}"

@@ -1,4 +1,16 @@
-"""The facts of all logs are merged into one history of versions for each object."""
+"""Reconstructs what happened to each object from the facts of all logs.
+
+history.py has the chain of versions of each object, and knows where that chain has no gap. The rules of logs/rules/ read it
+directly. Start there.
+
+The other modules convert it into the stream of writes that the shared rules about controllers (kubernetes/rules/) expect:
+
+- sequence.py orders the versions together with the responses that have no resourceVersion.
+- notices.py describes these as plain data, so that the remaining stages can run in a worker process.
+- writes.py turns notices into writes, with the objects that decoding.py decodes.
+- gaps.py tracks what the logs do not show, so that no rule draws a conclusion from it.
+- tallies.py runs the rules on each write, and counts their findings.
+"""
 
 from kubeproof._moved import forward_names
 

@@ -1,4 +1,8 @@
-"""Decodes the whole object of a version, as the rules about controllers read it."""
+"""Decodes a logged version into the plain dictionary that the shared rules about controllers (kubernetes/rules/) read.
+
+writes.py calls it for each version, so it skips the fields that no rule reads, and shares equal specs. Some responses have only
+part of an object, namely its metadata or its `scale`. Then the object is rebuilt from its previous version where that is safe.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.objects.states import Key
 
 
 class _Metadata(TypedDict, total=False):
-    """It omits managedFields, which are half of an object."""
+    """An object's metadata without managedFields, which are half of an object's size."""
 
     resourceVersion: str
     generation: int
@@ -29,7 +33,7 @@ class _Metadata(TypedDict, total=False):
 
 
 class _Object(TypedDict, total=False):
-    """It has the fields that the rules on logs read. A rule that reads another one adds it here."""
+    """The top-level fields that rules read in logs. Add a field here when a rule starts to read it."""
 
     apiVersion: str
     kind: str
@@ -55,7 +59,9 @@ def decode_version(version: Changed, key: Key, old: Object | None) -> Object | N
     """Return the object of a version, or None if the logs do not have it. `old` is the one before it."""
     request = version.request
     if not version.content or version.form == facts.REDUCED:
-        return _scale(old, version.at, request.replicas) if old and request and request.replicas is not None else None
+        if old and request and request.replicas is not None:
+            return _scale(old, version.at, request.replicas)
+        return None
     value: Object = _decode(version.content)
     metadata = value.setdefault("metadata", {})
     metadata["namespace"], metadata["name"] = key
@@ -79,6 +85,8 @@ def decode_version(version: Changed, key: Key, old: Object | None) -> Object | N
 
 def _scale(old: Object, revision: int, replicas: int) -> Object:
     """Return an object after a write of its subresource `scale`, whose response has only the replicas."""
-    generation = old["metadata"].get("generation", 0) + (at(old, "spec", "replicas") != replicas)
+    generation = old["metadata"].get("generation", 0)
+    if at(old, "spec", "replicas") != replicas:
+        generation += 1
     metadata = old["metadata"] | {"resourceVersion": str(revision), "generation": generation}
     return old | {"metadata": metadata, "spec": (old.get("spec") or {}) | {"replicas": replicas}}

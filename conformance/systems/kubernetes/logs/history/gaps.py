@@ -1,4 +1,10 @@
-"""What logs do not tell about the objects that rules read."""
+"""Tracks what logs do not show, so that the rules about controllers draw no conclusion from missing data.
+
+These rules (kubernetes/rules/) assume that they see the whole cluster. But logs start in the middle, and omit some kinds or
+bodies: a ReplicaSet may seem to have too few pods only because the others were created earlier. `RecordedStore` raises
+`Unrecorded` when a rule reads something that may be incomplete, and that check is skipped. `Completeness` estimates the
+revisions between which audit logs have every request.
+"""
 
 from __future__ import annotations
 
@@ -16,10 +22,10 @@ _INDEXES = {"namespaces": IN, "nodes": ON}
 
 
 class RecordedStore(Store):
-    """The objects that logs contain.
+    """The store of the objects that logs contain, which refuses queries whose result may be incomplete.
 
-    All objects of a kind are known after a list, or if the logs begin with the cluster. Otherwise only those are whose namespace,
-    owner or node was created in the logs. `consulted` collects the kinds that are read.
+    All objects of a kind are known after a list, or if the logs start with the cluster. Otherwise a query is complete only for
+    a namespace, owner or node that was created in the logs. `consulted` collects the kinds that rules have read.
     """
 
     def __init__(self, audited: Audited) -> None:
@@ -34,15 +40,15 @@ class RecordedStore(Store):
         self._uncertain: defaultdict[str, dict[Key, float]] = defaultdict(dict)
         """By kind, the objects of which a version is unknown, each with the number of the first state that is known again."""
         self._unindexed: defaultdict[str, set[Key]] = defaultdict(set)
-        """Those of them of which no version is known, so that they may have any owner or node."""
+        """The uncertain objects of which no version is known, so that they may have any owner or node."""
         self._new: defaultdict[str, set[Key]] = defaultdict(set)
-        """Those of these that were created in the logs. The others belong to nothing that was."""
+        """The unindexed objects that were created in the logs. The others cannot belong to anything that was."""
         self._resolved: deque[tuple[float, str, Key]] = deque()
         self._lines: dict[tuple[str, str], tuple[int, str]] = {}
         """The place and the kind of each version that a cache may have, by UID and resourceVersion."""
 
     def note_line(self, kind: str, value: Object, place: int) -> None:
-        """A line has this version of an object."""
+        """Record the line that has this version of an object."""
         self._lines[_identify(value)] = place, kind
 
     def find_line(self, value: Object) -> tuple[int, str] | None:
@@ -50,7 +56,7 @@ class RecordedStore(Store):
         return self._lines.get(_identify(value))
 
     def note_creation(self, write: Write) -> None:
-        """The logs have everything that belongs to a new object."""
+        """Record a creation. The logs then have everything that belongs to the new object."""
         self._created.add((OF, uid(write.value)))
         if write.kind in _INDEXES:
             self._created.add((_INDEXES[write.kind], name(write.value)))
@@ -60,7 +66,7 @@ class RecordedStore(Store):
         return (index, value) in self._created or (IN, "kube-system") in self._created
 
     def doubt(self, kind: str, key: Key, until: float = inf, *, is_new: bool = False) -> None:
-        """An object is unknown in the states before one with a number."""
+        """Mark an object as unknown in all states before the one with the number `until`."""
         if kind not in self.listed and kind not in self.audited.with_bodies and key not in self.latest[kind]:
             return  # nothing is known of this kind
         self._uncertain[kind][key] = until
@@ -74,7 +80,7 @@ class RecordedStore(Store):
                 self._new[kind].add(key)
 
     def doubt_all(self) -> None:
-        """All that only audit logs have told is unknown."""
+        """Mark as unknown all objects that are known only from audit logs."""
         self._created.clear()
         for kind in self.latest.keys() - self.listed:
             for key in [key for key, version in self.latest[kind].items() if version.write.new]:
@@ -138,7 +144,7 @@ class Completeness:
         return self._clocks.find_common_time()
 
     def pass_version(self, revision: int, now: float) -> None:
-        """The next version is added."""
+        """Advance to the next version, which was written at the time `now`."""
         begin, end = self._common_time
         if now < end:
             self._last_common = revision
@@ -147,7 +153,7 @@ class Completeness:
             self._store.doubt_all()
 
     def note_gap(self, now: float) -> None:
-        """An object has changed without a request."""
+        """Narrow the complete range, because an object has changed without a logged request."""
         begin, end = self._common_time
         if now <= begin:
             self._first = inf

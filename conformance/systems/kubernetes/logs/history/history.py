@@ -1,7 +1,12 @@
-"""One history per object, merged from all sightings.
+"""The version history of each object, merged from all logs. The rules of logs/rules/ check against it.
 
-Logs have gaps, so the history also knows up to which revision each version was certainly the latest. Rules conclude nothing
-from the absence of a change unless that says so.
+A `Version` combines all lines that mention one resourceVersion of an object, and links to the previous known version. A `Life`
+is one incarnation of an object, that is one UID. judge.py appends versions in ascending order, and old ones are forgotten to
+bound memory.
+
+Logs have gaps, so the history also tracks up to which revision each version was certainly the latest. That is proven by a list,
+a watch, an update's precondition, or revisions without a gap. Only within that range may a rule conclude that nothing has
+changed.
 """
 
 from __future__ import annotations
@@ -19,11 +24,14 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.objects import EVENTS, 
 
 TOO_FEW_VERSIONS = "the logs have fewer than two lines with a resourceVersion"
 REMEMBERED = 20_000
-"""So many earlier versions, and so many removed objects, are kept beside the latest version of each live object."""
+"""This many earlier versions, and as many removed objects, are kept in addition to the latest version of each live object."""
 
 
 class Absence(NamedTuple):
-    """An object is gone at the revision `by`, or after `request`. `reason` is the violation if it is sighted later."""
+    """Evidence that an object no longer exists at the revision `by`, or after `request`.
+
+    If a later line still has the object, `property` is violated for this `reason`.
+    """
 
     property: str
     reason: str
@@ -36,7 +44,8 @@ class Absence(NamedTuple):
 class Life(Struct, gc=False, eq=False):
     """An object from its creation to its removal.
 
-    It existed at the revision `until`, as the line `place` proves, and when `read` began. It `is_retired` once it may be gone.
+    It existed at the revision `until`, as the line `place` proves, and when `read` started. It `is_retired` once it may be
+    deleted.
     """
 
     resource: str
@@ -157,7 +166,7 @@ class History:
         return self._numbered
 
     def append(self, version: Version) -> Version | None:
-        """Add the next version, and find its object. Returns the last version of that object with content."""
+        """Add the next version, and link it to its Life. Return the object's last earlier version that has content."""
         at = version.at
         life = version.life
         resource = life.resource
@@ -175,6 +184,7 @@ class History:
             life = self._life_of(version)
         else:
             write = version.write
+            # Try to prove that no version is missing in between: by this write's precondition, or by the coverage of the logs.
             if before.until < at - 1:
                 if write is not None and write.expected == before.at and write.verb != "delete":
                     before.until = at - 1
@@ -192,7 +202,8 @@ class History:
         life.is_retired = False
         until = at - 1 if version.change & DELETED else version.until
         if until > life.until:
-            life.until, life.place = until, (version.listed or version.first).place
+            life.until = until
+            life.place = (version.listed or version.first).place
         read = version.read
         if read is not None and (life.read is None or read.began > life.read.began):
             life.read = read
@@ -201,7 +212,7 @@ class History:
         return known
 
     def append_heartbeat(self, version: Version, before: Version) -> None:
-        """Add the next version, as `append` would. It is an update of the one before, and nothing has read either."""
+        """Do what `append` does, faster, for a version that directly updates the one before, when nothing has read either."""
         at = version.at
         life = version.life
         if at != self._numbered + 1:
@@ -218,7 +229,9 @@ class History:
         new = version.life
         before = version.before
         if before is not None and before.exists and version.is_direct and not (new.uid and before.life.uid):
-            new, uid = before.life, new.uid  # etcd's events have no uid
+            # etcd's events have no UID. Without a gap, the version continues the object that had the name before.
+            uid = new.uid
+            new = before.life
             new.uid = new.uid or uid
         if not new.uid:
             return new
@@ -226,7 +239,7 @@ class History:
         return known if known is new or (known.resource, known.name) == (new.resource, new.name) else new
 
     def retire(self, life: Life) -> None:
-        """The object may be gone: it uses no resources, and is forgotten after a while."""
+        """Note that an object may be deleted. It then uses no resources, and is forgotten after a while."""
         if life.is_retired:
             return
         life.is_retired = True
@@ -258,13 +271,13 @@ class History:
             self.clocks.forget(self._recent[0].at)
 
     def live(self, resource: str, namespace: str = "") -> Iterator[Version]:
-        """The latest versions of the objects that are not retired, in one namespace or in all."""
+        """Return the latest versions of the objects that are not retired, in one namespace or in all."""
         latest = self.latest[resource]
         names = self._names.get((resource, namespace), ()) if namespace else latest
         return (latest[name] for name in list(names) if name in latest and not latest[name].life.is_retired)
 
     def lasted(self, version: Version, revision: int) -> bool:
-        """Whether a version was certainly still the latest at a revision, which is not beyond those taken."""
+        """Whether a version was certainly still the latest at an already appended revision. If so, this advances its `until`."""
         if version.until >= revision:
             return True
         if 0 < version.next_at <= revision:
@@ -277,11 +290,11 @@ class History:
         return False
 
     def outlasted(self, version: Version, revision: int) -> bool:
-        """As `lasted`, or a read that began after the revision has returned this version."""
+        """Whether `lasted` is true, or a read that started after the revision has returned this version."""
         return self.lasted(version, revision) or (version.read is not None and self.clocks.window(version.read).first >= revision)
 
     def note_list(self, resource: str, at: int) -> None:
-        """A list has had all objects of a resource."""
+        """Record that a list at a revision has contained all objects of a resource."""
         if not self.knows_all(resource, at, at):
             self._listed_at[resource] = at
 
@@ -295,7 +308,7 @@ class History:
         return listed is not None and listed <= first and self.coverage.covers(resource, "", listed, last)
 
     def versions(self, resource: str, name: str, first: int) -> list[Version]:
-        """The known versions of a name from the one that it had at a revision on."""
+        """Return the known versions under a name, oldest first, starting with the one that it had at the revision `first`."""
         versions = []
         version = self.latest[resource].get(name)
         while version is not None:
@@ -304,24 +317,25 @@ class History:
         return versions[::-1]
 
     def during(self, resource: str, name: str, first: int, last: int | None) -> During:
-        """The versions of a name between two revisions."""
+        """Return the versions under a name between two revisions, and whether these are certainly all."""
         versions = self.versions(resource, name, first)
         if last is None or last < first:
             return During(versions, False)
-        versions = [each for each in versions if each.at <= last]
+        versions = [version for version in versions if version.at <= last]
         has_start = bool(versions) and versions[0].at <= first
         if not has_start and not (first >= self._forgotten and self.knows_all(resource, first, last)):
             return During(versions, False)
-        return During(versions, all(self.lasted(each, min(last, (each.next_at or last + 1) - 1)) for each in versions))
+        return During(versions, all(self.lasted(version, min(last, (version.next_at or last + 1) - 1)) for version in versions))
 
     def window(self, request: Request) -> Window:
-        """When a request took effect."""
+        """Return the range of revisions in which a request took effect."""
         window = self.clocks.window(request)
-        self.too_late += window.after is None and self._forgotten > 0
+        if window.after is None and self._forgotten > 0:
+            self.too_late += 1
         return window
 
     def lose(self, time: float) -> None:
-        """The store had lost a write by this time."""
+        """Record that the store had lost a write by this time."""
         self.lost_at = min(self.lost_at or time, time)
 
     def has_lost_nothing(self, time: float = float("inf")) -> bool:
@@ -329,7 +343,7 @@ class History:
         return self.lost_at is None or time < self.lost_at - CLOCKS_DIFFER_S
 
     def go_back(self, time: float) -> None:
-        """The store was restored before this time, and gives out versions for a second time."""
+        """Record that the store was restored before this time, and issues versions for a second time."""
         self.went_back_at = min(self.went_back_at or time, time)
         self.clocks.go_back()
 

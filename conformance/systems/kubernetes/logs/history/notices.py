@@ -1,4 +1,9 @@
-"""What the rules about controllers learn from the history. Notices refer to no part of it, so a worker can take them."""
+"""The messages by which the history of logs is passed to the rules about controllers.
+
+For long logs these rules run in a worker process. The history's linked structures cannot be sent there, so rules/controllers.py
+describes each event as a self-contained, serializable "notice", such as "this object has a new version". writes.py turns the
+notices into writes.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +38,7 @@ class Changed(Struct, array_like=True, gc=False, tag=0):
     follows_whole: bool
     """Whether the logs have all fields of the object's version before this one."""
     node_and_phase: tuple[str, str] | None
-    """Those of a pod, even if this version is its removal."""
+    """A pod's nodeName and phase, even if this version is its removal."""
 
 
 class Responded(Struct, array_like=True, gc=False, tag=1):

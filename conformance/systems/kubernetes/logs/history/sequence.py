@@ -1,8 +1,10 @@
-"""Puts versions, and responses without a version, into the order in which they took effect, and gives each its time.
+"""Merges object versions and responses without a resourceVersion into one sequence of timed writes.
 
-The response to a binding, an eviction or a deletion may have no version. Where a watch has that version, the response only names
-its actor. Elsewhere its time places it among the versions. Responses are taken some seconds after the versions of their time, so
-versions wait for them.
+The rules about controllers need every write in order, with its sender. But the response to a binding, an eviction or a deletion
+may have no resourceVersion. If a watch has delivered the resulting version, the response only supplies the sender. Otherwise
+its timestamp decides where it goes among the versions.
+
+judge.py passes such responses on some seconds after the versions of the same time, so `Sequencer` buffers versions until then.
 """
 
 from __future__ import annotations
@@ -20,7 +22,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import Outcome, R
 from kubeproof.conformance.systems.kubernetes.logs.history.history import REMEMBERED, History, Version, is_first_step_of_deletion
 
 RESPONSE_S = 10.0
-"""A response comes within so long, even that to the deletion of a collection. The version of a slower one has no actor."""
+"""The longest expected duration of a request, even of a deletecollection. The version from a slower one gets no sender."""
 
 
 class _Waiting(Struct, gc=False):
@@ -56,7 +58,9 @@ class Sequencer:
         """The revisions of the two versions between which responses are being placed."""
 
     def pass_write(self, request: Request) -> None:
-        """A request has certainly made the next version."""
+        """Advance the time by a request that has certainly made the next version, and release the versions that are old
+        enough.
+        """
         # A patch that changes nothing returns an old version, and a watch has no times. This request bounds both.
         while self.untimed:
             waiting = self.untimed.pop()
@@ -104,7 +108,7 @@ class Sequencer:
             self._waiting[-1].calls.append(call)
 
     def end(self) -> None:
-        """Add all that still waits."""
+        """Release everything that is still buffered."""
         while self._waiting:
             self._add_next()
         self._infer_until(inf)
@@ -114,6 +118,7 @@ class Sequencer:
         return self._by_name.get((resource, name), ())
 
     def _note_first_step(self, version: Version, request: Request) -> None:
+        """Attribute a buffered version to the deletion whose first step it is."""
         for waiting in reversed(self._waiting):
             if waiting.version is version:
                 waiting.request = request
@@ -147,7 +152,7 @@ class Sequencer:
                     continue
                 self.now = max(self.now, due)
                 self._infer(outcome)
-            same = self._by_name[outcome.resource, outcome.name]
-            same.remove(outcome)
-            if not same:
+            of_object = self._by_name[outcome.resource, outcome.name]
+            of_object.remove(outcome)
+            if not of_object:
                 del self._by_name[outcome.resource, outcome.name]
