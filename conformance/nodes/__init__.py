@@ -1,1 +1,12 @@
-"""Third-party Raft nodes: the interface that they implement, and clusters of them as systems to explore."""
+"""Model checking of third-party Raft libraries, for `kubeproof explore --node` and `kubeproof compare`.
+
+Here a "node" is a member of a Raft cluster, not a Kubernetes node. An adapter lets the explorer put the library into a state,
+take one step, and observe the result.
+
+- `node` is the interface of an adapter, and `catalogue` finds one by name. Each supported library has a folder, which
+  `installed` and `programs` install or build. `reference` adapts impl/raft.
+- `child` adapts any program that speaks the JSON `protocol`, through `conversation`, `process` and `translation`.
+- `cluster`, `member`, `properties` and `models/` make a model of such nodes.
+- `agreement`, `random_walks` and `recorded_steps` compare a program's steps with the reference's, using `encoding`,
+  `observable` and `outcome`.
+"""

@@ -1,8 +1,9 @@
-"""Compares a program with the reference: both take the same steps from the same states.
+"""Differential testing of a Raft program against impl/raft, for `kubeproof compare`: both take the same steps from the same
+states.
 
-The reference is explored, and each of its distinct local steps is a question. If the program takes the same step, the state
-that it reaches is stored with the reference's, and later questions begin there. States that are reached only through
-differences are not compared.
+The reference is explored first. Each distinct step of one member becomes a `Question`: what does the program do in this state,
+given this event or message? If the outcomes agree, the program's new state is paired with the reference's, and later questions
+start from there. States that can be reached only through a difference are not compared.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from kubeproof.conformance.systems.raft.model.member import Members
 from kubeproof.conformance.systems.raft.model.state import Running
 
 Place = tuple[int, Running]
-"""A member and its state."""
+"""A member's number and its state."""
 
 
 class Question(NamedTuple):
@@ -50,14 +51,14 @@ def questions(exploration: Exploration, members: Members) -> Iterator[Question]:
             named[component + 1, before].add((cause.name, step))
         else:
             steps[component + 1, before].append(Question(component + 1, before, cause, step))
-    for place, taken in named.items():
-        steps[place] += _events(members, place, taken)
+    for key, taken in named.items():
+        steps[key] += _events(members, key, taken)
     return _in_order(exploration.model.system.initial(), steps)
 
 
-def _events(members: Members, place: Place, taken: set[tuple[str, system.Step]]) -> Iterator[Question]:
+def _events(members: Members, key: Place, taken: set[tuple[str, system.Step]]) -> Iterator[Question]:
     """Yield the events with their arguments. An exploration keeps only their names."""
-    number, before = place
+    number, before = key
     for event in members.events(number - 1, before):
         step = members.step(number - 1, before, event)
         if step is not None and (event.name, step) in taken:
@@ -105,17 +106,18 @@ class Agreement:
     def _ask(self, question: Question) -> None:
         """Ask a question, if the program has reached the state where it begins."""
         number, before, cause, step = question
-        there = self._known.get((number, before))
-        if there is None:
+        program_state = self._known.get((number, before))
+        if program_state is None:
             self.behind += 1
             return
         self.asked += 1
-        theirs, reached = answered(self.child, number, there, cause)
-        self._hold(number, there.told, cause, step, theirs, reached)
+        theirs, reached = answered(self.child, number, program_state, cause)
+        self._hold(number, program_state.told, cause, step, theirs, reached)
 
     def _hold(
         self, number: int, before: bytes | None, cause: Cause | str, step: system.Step, theirs: Outcome, reached: State | None
     ) -> None:
+        """Record a difference between the two outcomes, or else pair the states that they reach."""
         found = difference(number, before, cause, of_reference(self.members, number, step), theirs)
         if found is not None:
             self.differences.append(found)
@@ -123,19 +125,19 @@ class Agreement:
             self._known.setdefault((number, step.state), reached)
 
 
-def answered(child: Child, number: int, there: State, cause: Cause) -> tuple[Outcome, State | None]:
-    """Take a step of a program. Returns its outcome, and the state that it reaches."""
+def answered(child: Child, number: int, before: State, cause: Cause) -> tuple[Outcome, State | None]:
+    """Take a step of a program. Return its outcome, and the state that it reaches."""
     try:
         if isinstance(cause, system.Event) or isinstance(cause.body, Ask):
-            answer = child.step(number, there, event_of(cause))
+            response = child.step(number, before, event_of(cause))
         else:
-            answer = child.receive(number, there, *delivered(cause))
+            response = child.receive(number, before, *delivered(cause))
     except Panic as panic:
         return Died(str(panic)), None
-    if answer is None:
+    if response is None:
         return None, None
-    reached = _local(answer.state)
-    return Reached(reached.told, answer.sends), reached
+    reached = _local(response.state)
+    return Reached(reached.told, response.sends), reached
 
 
 def _local(state: object) -> State:

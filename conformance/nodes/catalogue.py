@@ -1,4 +1,9 @@
-"""Finds implementations by the names that `--node` and scenarios use."""
+"""Resolves the name of a Raft implementation, as given by `--node` or a scenario, to its adapter.
+
+A name is `reference` (impl/raft), a Python library with its version, or one of the Go and Rust programs that ship with
+kubeproof. Anything else is taken for the command line of a custom program that speaks the node protocol. That is allowed only
+in `--node`, since a data file must never start a program.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ from kubeproof.conformance.nodes.reference import Reference, reference_options
 from kubeproof.conformance.run.verdict import InvalidInput
 
 REFERENCE = "reference"
-"""impl/raft."""
+"""The name of impl/raft."""
 PYSYNCOBJ = "pysyncobj-"
 PYSYNCOBJ_OPTIONS = ("command_bytes", "batch_bytes")
 RAFTOS = f"raftos-{RELEASE.package.version}"
@@ -29,7 +34,7 @@ Options = Mapping[str, Option]
 
 
 def not_installed(name: str) -> str | None:
-    """Explain how to install an implementation that is missing; None if it is installed."""
+    """Explain how to install an implementation that is missing. Return None if it is installed."""
     if name in PROGRAMS:
         return PROGRAMS[name].why_not_built()
     if name == RAFTOS:
@@ -39,7 +44,7 @@ def not_installed(name: str) -> str | None:
 
 
 def node_of(name: str, members: int, options: Options, own: Options | None = None) -> Node:
-    """Create the nodes of a cluster by the name of their implementation. InvalidInput if it is unknown or not installed.
+    """Create the adapter for a cluster of this implementation. Raises InvalidInput if it is unknown or not installed.
 
     `options` follow from a scenario's settings. `own` are its `node_options`, which take precedence.
     """
@@ -68,11 +73,13 @@ def options_of(name: str) -> Options:
             return node.greeting.options
     if name == REFERENCE:
         return reference_options()
-    return dict.fromkeys(() if name == RAFTOS else PYSYNCOBJ_OPTIONS, 0)
+    if name == RAFTOS:
+        return {}
+    return dict.fromkeys(PYSYNCOBJ_OPTIONS, 0)
 
 
 def is_program(name: str) -> bool:
-    """Whether the name is a program's command line (nodes/child.py). The program may change from one run to the next."""
+    """Return whether the name is a custom program's command line (nodes/child.py). The program may change between runs."""
     return not name.startswith(PYSYNCOBJ) and name not in (REFERENCE, *PROGRAMS, RAFTOS)
 
 
@@ -87,7 +94,7 @@ def digests(name: str) -> tuple[str, ...]:
 
 
 def answers_as_reference(name: str) -> bool:
-    """Whether the implementation has the reference's options, and returns its state in the same format (nodes/encoding.py)."""
+    """Return whether the implementation has the reference's options and its format of states (nodes/encoding.py)."""
     return name in (REFERENCE, ETCD.name)
 
 

@@ -1,8 +1,11 @@
-"""Runs a node in a child process that speaks the node protocol (docs/node-protocol.md).
+"""The adapter through which the explorer drives a Raft implementation in any language, running as a child process.
 
-Its local states are its observations, in canonical JSON. The call `restore` brings the node into a state. A node without
-`restore` replays the shortest known history that leads to the state. It must then return the same observation: otherwise it
-cannot be explored.
+The program speaks the node protocol (docs/node-protocol.md). Its state, for the explorer, is the canonical JSON that it returns
+from `observe`. Before each step the program is put back into the right state: by the call `restore`, or else by replaying the
+shortest known history that leads there.
+
+That is sound only if the program is deterministic and its observation is complete. So the adapter checks that a restored state
+is observed as before, and that a repeated step has the same result.
 
 Each process that computes steps (explore/asking.py) starts a child of its own when it needs one.
 """
@@ -32,7 +35,7 @@ WAYS_TRIED = 2
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """The observation of a node, and the steps that led to it from the start. States with the same observation are equal."""
+    """A node's observation (`told`), and the calls that led to it from the start. Only the observation is compared."""
 
     told: bytes
     history: tuple[bytes, ...] = field(compare=False, repr=False)
@@ -68,9 +71,9 @@ class Child:
     def initial(self, number: int) -> NodeState:
         """Return the state of a node that has started for the first time."""
         with self._asking() as conversation:
-            begun, told = conversation.ask([conversation.init(number), OBSERVE])
-            conversation.begun(begun)
-            return State(conversation.told(told), ())
+            started, observation = conversation.ask([conversation.init(number), OBSERVE])
+            conversation.begun(started)
+            return State(conversation.told(observation), ())
 
     def events(self, number: int, state: NodeState) -> Iterator[Event]:  # noqa: ARG002 (the state tells)
         """Yield the events that the node offers in this state."""
@@ -103,14 +106,14 @@ class Child:
     @property
     def _conversation(self) -> Conversation:
         """The conversation of this process. One that was started before a fork belongs to the parent process."""
-        own = os.getpid()
-        if own not in self._conversations:
-            self._conversations[own] = self.anew()
-        return self._conversations[own]
+        pid = os.getpid()
+        if pid not in self._conversations:
+            self._conversations[pid] = self.anew()
+        return self._conversations[pid]
 
     @contextmanager
     def _asking(self) -> Iterator[Conversation]:
-        """End the conversation after an error."""
+        """Provide the conversation, and stop its process if an error occurs."""
         try:
             yield self._conversation
         except BaseException:
@@ -119,16 +122,16 @@ class Child:
 
     def _taken(self, number: int, before: State, call: bytes) -> Answer | None:
         with self._asking() as conversation:
-            there, line, behind = self._answered(conversation, number, before, call)
-            told = conversation.told(there)
-            if told != before.told:
-                raise conversation.failed(f"{NOT_ALL_TOLD}: {difference(before.told, told)}")
-            taken = self._answer(conversation, number, before, call, line, behind)
-            if isinstance(taken, Answer):
-                self._go_on(conversation, number, taken.state)
-        if isinstance(taken, Panic):
-            raise taken
-        return taken
+            observed_before, line, observed_after = self._answered(conversation, number, before, call)
+            observation = conversation.told(observed_before)
+            if observation != before.told:
+                raise conversation.failed(f"{NOT_ALL_TOLD}: {difference(before.told, observation)}")
+            result = self._answer(conversation, number, before, call, line, observed_after)
+            if isinstance(result, Answer):
+                self._go_on(conversation, number, result.state)
+        if isinstance(result, Panic):
+            raise result
+        return result
 
     def _go_on(self, conversation: Conversation, number: int, reached: NodeState) -> None:
         """Take an event right after a step, and compare the result with that of the same event in the restored state.
@@ -136,55 +139,55 @@ class Child:
         A difference shows that the observation is incomplete. Only the first arrivals at a state are checked, with one event
         each.
         """
-        there = _local(reached)
-        way = self._ways[number, there.told]
-        self._ways[number, there.told] += 1
-        events = situation(there.told).events
-        if way < WAYS_TRIED and events:
-            call = protocol.encoded(protocol.Step(event=events[way % len(events)]))
-            line, behind = conversation.ask([call, OBSERVE])
-            self._answer(conversation, number, there, call, line, behind)
+        state = _local(reached)
+        arrivals = self._ways[number, state.told]
+        self._ways[number, state.told] += 1
+        events = situation(state.told).events
+        if arrivals < WAYS_TRIED and events:
+            call = protocol.encoded(protocol.Step(event=events[arrivals % len(events)]))
+            line, observed_after = conversation.ask([call, OBSERVE])
+            self._answer(conversation, number, state, call, line, observed_after)
 
     def _answered(self, conversation: Conversation, number: int, before: State, call: bytes) -> list[bytes]:
         """Return the observation in this state, the response to the call, and the observation after it."""
         calls = [OBSERVE, call, OBSERVE]
         if conversation.restores:
             state = situation(before.told).state
-            restored, *answers = conversation.ask([conversation.restore(number, state), *calls])
+            restored, *responses = conversation.ask([conversation.restore(number, state), *calls])
             if conversation.restored(restored):
-                return answers
+                return responses
         history = self._shortest(number, before.told, before.history)
-        begun, *answers = conversation.ask([conversation.init(number), *history, *calls])
-        conversation.begun(begun)
-        return answers[-len(calls) :]
+        started, *responses = conversation.ask([conversation.init(number), *history, *calls])
+        conversation.begun(started)
+        return responses[-len(calls) :]
 
     def _answer(
-        self, conversation: Conversation, number: int, before: State, call: bytes, line: bytes, behind: bytes
+        self, conversation: Conversation, number: int, before: State, call: bytes, line: bytes, observed_after: bytes
     ) -> Answer | Panic | None:
         """Decode the response to a step. It must be the same each time the step is taken from this state."""
         stepped = conversation.stepped(line)
-        answer = None
+        result = None
         if stepped.panic is None:
-            told = conversation.told(behind)
+            observation = conversation.told(observed_after)
             if stepped.enabled:
                 history = (*self._shortest(number, before.told, before.history), call)
-                answer = Answer(
-                    State(told, self._shortest(number, told, history)),
+                result = Answer(
+                    State(observation, self._shortest(number, observation, history)),
                     tuple([sent(message) for message in stepped.sends]),
-                    tuple([observed(each) for each in stepped.between]),
+                    tuple([observed(intermediate) for intermediate in stepped.between]),
                 )
-            elif told != before.told:
-                raise conversation.failed(f"changed in a step that is not enabled: {difference(before.told, told)}")
-        summary = hash((stepped.panic, answer))
+            elif observation != before.told:
+                raise conversation.failed(f"changed in a step that is not enabled: {difference(before.told, observation)}")
+        summary = hash((stepped.panic, result))
         if self._answers.setdefault((number, before.told, call), summary) != summary:
             raise conversation.failed(f"{ANSWERS_DIFFER}: {shown(call)} in the state {shown(before.told)}")
-        return answer if stepped.panic is None else Panic(stepped.panic)
+        return result if stepped.panic is None else Panic(stepped.panic)
 
-    def _shortest(self, number: int, told: bytes, history: tuple[bytes, ...]) -> tuple[bytes, ...]:
-        """Return the shortest known history that leads to a state."""
-        known = self._histories.setdefault((number, told), history)
+    def _shortest(self, number: int, observation: bytes, history: tuple[bytes, ...]) -> tuple[bytes, ...]:
+        """Remember `history` if it is the shortest that leads to this state, and return the shortest."""
+        known = self._histories.setdefault((number, observation), history)
         if len(history) < len(known):
-            self._histories[number, told] = known = history
+            self._histories[number, observation] = known = history
         return known
 
 
@@ -195,7 +198,7 @@ def _local(state: NodeState) -> State:
 
 def difference(expected: bytes, got: bytes) -> str:
     """Describe the first field that differs between two observations."""
-    one, other = [msgspec.json.decode(each) for each in (expected, got)]
+    one, other = [msgspec.json.decode(observation) for observation in (expected, got)]
     name = next(name for name in one | other if one.get(name) != other.get(name))
-    told, again = [shown(msgspec.json.encode(each.get(name), order="deterministic")) for each in (one, other)]
-    return f"{name}: was {told}, now {again}"
+    was, now = [shown(msgspec.json.encode(observation.get(name), order="deterministic")) for observation in (one, other)]
+    return f"{name}: was {was}, now {now}"

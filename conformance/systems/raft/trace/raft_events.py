@@ -1,8 +1,11 @@
-"""The events of Raft in a Run (docs/run-format.md).
+"""The schema of Raft's events in kubeproof's own trace format, the Run (docs/run-format.md).
 
-Actions, message types and roles bear etcd's names, and an event shows what etcd-io/raft's state trace shows at the same
-point (etcd state_trace.go), as far as the source tells it: None is "not told". Ids are actors' names, "" is no node.
-Payloads and contexts are hexadecimal. Integers are from 0 to 2**63 - 1.
+The simulator and the explorer write these events, etcd's trace is converted into them, and the checkers read them. Each is one
+JSON line whose field `action` selects the type. run-v1.schema.json is generated from these classes and their docstrings.
+
+Actions, message types and roles have etcd's names. An event contains what etcd-io/raft's state trace contains at the same point
+(etcd state_trace.go), and None stands for a value that the source omits. Ids are the actors' names, and "" means no node.
+Payloads and contexts are hexadecimal. Integers range from 0 to 2**63 - 1.
 """
 
 from __future__ import annotations

@@ -1,4 +1,11 @@
-"""The leader's log, appends and acknowledgements, commit indexes and snapshots (Raft paper, sections 5.3, 5.4.2 and 7)."""
+"""The rules of the Raft trace checker for log replication, commits and snapshots (Raft paper, sections 5.3, 5.4.2 and 7).
+
+A leader may send only entries of its own log, a follower may acknowledge only entries that match the leader's, and a commit
+needs a quorum of acknowledgements. A trace does not contain whole logs, so these functions also rebuild them: a leader's from
+the entries that it announces, and a follower's by applying each received append as etcd would.
+
+To "announce" an entry is to emit the `replicate` or `change_conf` event, which precedes the append itself.
+"""
 
 from __future__ import annotations
 
@@ -46,24 +53,24 @@ from kubeproof.conformance.systems.raft.trace.violation import Evidence, Violati
 
 
 def announce(cluster: Ledger, node: Replica, index: int | None, payload: str | None) -> None:
-    """A leader is about to append an entry."""
+    """Record that a leader is about to append an entry."""
     safety.require_leader(cluster, node, "announces an entry", LEADER_PROPOSES)
     node.announced.append((index, payload))
 
 
 def announce_change(cluster: Cluster, node: Node, change: ChangeConfArgs) -> None:
-    """A leader is about to append a membership change, unless it is too large."""
+    """Record that a leader is about to append a membership change, which it may still drop as too large."""
     guards = membership.proposed(change)
     safety.require_leader(cluster, node, "announces a membership change", guards.is_leader)
     membership.require_one_at_a_time(cluster, node, guards.none_pending)
-    node.announced_changes.append(tuple((each.type, each.node) for each in change.changes))
+    node.announced_changes.append(tuple((single.type, single.node) for single in change.changes))
 
 
 def append_announced(cluster: Ledger, node: Replica, last: int) -> None:
-    """The leader's log, up to index `last` now, has grown by what it announced, and by an entry that leaves a joint membership.
+    """Extend the leader's log to the index `last` with the entries that it has announced.
 
-    Such an entry is not announced, nor is a change that changes no voter or learner. A change that was announced may be dropped
-    for its size; all other entries must be there (etcd raft.go, appendEntry).
+    There may be one more: an entry that leaves a joint membership is not announced, nor is a change that affects no voter or
+    learner. An announced change may be dropped for its size, but all other entries must be there (etcd raft.go, appendEntry).
     """
     entries = len(node.announced)
     changes = len(node.announced_changes)
@@ -76,19 +83,19 @@ def append_announced(cluster: Ledger, node: Replica, last: int) -> None:
         raise Violation(LEADER_APPEND_ONLY, node.id, reason, "state.last_index", expected, last, guard=guard)
     if grown != entries + changes:
         cluster.assumptions += 1
-    kept = node.announced_changes[max(0, entries + changes - grown) :]
+    kept_changes = node.announced_changes[max(0, entries + changes - grown) :]
     changes_left = grown - entries
-    placed = {index: payload for index, payload in node.announced if index is not None}
-    others = deque(payload for index, payload in node.announced if index is None)
+    with_index = {index: payload for index, payload in node.announced if index is not None}
+    without_index = deque(payload for index, payload in node.announced if index is None)
     for index in range(first, last + 1):
-        if index in placed:
-            node.log = node.log.append(node.term, placed[index])
-        elif others and not changes_left:
-            node.log = node.log.append(node.term, others.popleft())
+        if index in with_index:
+            node.log = node.log.append(node.term, with_index[index])
+        elif without_index and not changes_left:
+            node.log = node.log.append(node.term, without_index.popleft())
         else:
-            # its place among the entries of one proposal is unknown
+            # A membership change. Its position among the entries of one proposal is unknown.
             node.log = node.log.append(node.term)
-            node.log.segment.note_change(index, kept.pop(0) if kept else (), index + len(others))
+            node.log.segment.note_change(index, kept_changes.pop(0) if kept_changes else (), index + len(without_index))
             changes_left -= 1
     node.announced = []
     node.announced_changes = []
@@ -99,7 +106,7 @@ def append_announced(cluster: Ledger, node: Replica, last: int) -> None:
 
 
 def send_append(cluster: Cluster, node: Node, message: Message) -> None:
-    """Entries behind one that is in the leader's log, and its commit index."""
+    """Check that an append's previous entry, entries and commit index agree with the leader's own state."""
     safety.require_leader(cluster, node, "sends an append", LEADER_SENDS_APPEND)
     last = last_index(message)
     if last > node.log.last:
@@ -123,24 +130,24 @@ def send_append(cluster: Cluster, node: Node, message: Message) -> None:
 
 
 def last_index(message: Message) -> int:
-    """The index of the last entry of an append, or of the one before its first."""
+    """Return the index of an append's last entry, or its previous index if it is empty."""
     return message.index + (len(message.entries) if message.entry_count is None else message.entry_count)
 
 
 def require_own_entries(node: Replica, log: Log, message: Message) -> None:
-    """The entries of an append are those of the sender's log."""
+    """Require that the entries of an append are those of the sender's log."""
     for index, entry in enumerate(message.entries, message.index + 1):
         own = log.at(index)
         if own.last_term() not in (None, entry.term) or not own.segment.fits(index, entry.payload):
             reason = "it sends an entry that differs from its own"
             expected = f"{own.last_term()}/{own.segment.payload(index)}"
             field = f"message.entries, index {index}"
-            seen = f"{entry.term}/{entry.payload}"
-            raise Violation(LOG_MATCHING, node.id, reason, field, expected, seen, guard=APPEND_HAS_ENTRIES)
+            got = f"{entry.term}/{entry.payload}"
+            raise Violation(LOG_MATCHING, node.id, reason, field, expected, got, guard=APPEND_HAS_ENTRIES)
 
 
 def send_heartbeat(cluster: Cluster, node: Node, message: Message) -> None:
-    """A commit index that the receiver is known to hold (etcd raft.go, sendHeartbeat)."""
+    """Check that a heartbeat commits only entries that its receiver is known to have (etcd raft.go, sendHeartbeat)."""
     safety.require_leader(cluster, node, "sends a heartbeat", LEADER_SENDS_HEARTBEAT)
     matched, line = node.matched.get(message.to, (0, 0))
     if message.commit > min(matched, node.commit):
@@ -152,7 +159,7 @@ def send_heartbeat(cluster: Cluster, node: Node, message: Message) -> None:
 
 
 def is_newer_snapshot(cluster: Cluster, message: Message) -> bool:
-    """Whether a snapshot was made anew when it left (as etcd's server does): of the same or more committed entries."""
+    """Return whether a sent snapshot was replaced in transit by one of more committed entries, as etcd's server does."""
     first = cluster.sent_snapshots.get((message.from_, message.to, message.term))
     snapshot = message.snapshot
     if message.type != "MsgSnap" or first is None or snapshot is None:
@@ -162,7 +169,7 @@ def is_newer_snapshot(cluster: Cluster, message: Message) -> bool:
 
 
 def send_snapshot(cluster: Cluster, node: Node, message: Message) -> None:
-    """A snapshot covers committed entries only."""
+    """Check that a snapshot covers only committed entries."""
     safety.require_leader(cluster, node, "sends a snapshot", LEADER_SENDS_SNAPSHOT)
     index = 0 if message.snapshot is None else message.snapshot.index
     if index > node.commit:
@@ -178,7 +185,7 @@ def send_snapshot(cluster: Cluster, node: Node, message: Message) -> None:
 
 
 def take_from_leader(cluster: Cluster, node: Node, message: Message) -> None:
-    """The effect of a leader's message on a follower of its term."""
+    """Apply a leader's message to a follower of its term."""
     if message.type == "MsgApp":
         _take_append(cluster, node, message)
     elif message.type == "MsgHeartbeat":
@@ -189,7 +196,7 @@ def take_from_leader(cluster: Cluster, node: Node, message: Message) -> None:
 
 
 def _take_append(cluster: Cluster, node: Node, message: Message) -> None:
-    """Entries are taken behind a shared prefix; where they differ from the follower's, the leader's win."""
+    """Accept the entries if the logs match before them. They replace any of the follower's that conflict."""
     if message.index < node.commit:
         return
     log = cluster.leader_log(message.term)
@@ -209,7 +216,7 @@ def _learn_commit(cluster: Cluster, node: Node, message: Message, index: int) ->
 
 
 def broken_by_log(cluster: Cluster, node: Node, last: int) -> Guard | None:
-    """What a log up to index `last` breaks that is another than the append at hand gives."""
+    """Return the guard that a follower breaks by reporting the last index `last` after the current append."""
     message = _append_at_hand(node)
     if message is None or last_index(message) != last:
         return None
@@ -220,7 +227,7 @@ def broken_by_log(cluster: Cluster, node: Node, last: int) -> Guard | None:
 
 
 def broken_by_commit(node: Node, commit: int) -> Guard | None:
-    """What a commit index breaks that goes beyond the one that the message at hand gives."""
+    """Return the guard that a follower breaks by reporting a higher commit index than the current message allows."""
     heartbeat = node.handling
     if heartbeat is not None and heartbeat.type == "MsgHeartbeat" and heartbeat.term == node.term:
         return LEARNS_WHAT_HEARTBEAT_TELLS if commit > heartbeat.commit else None
@@ -244,18 +251,18 @@ def _has_previous(node: Node, message: Message) -> bool:
 
 
 def decide_snapshot(cluster: Cluster, node: Node, event: Event) -> None:
-    """What became of the snapshot that was received: it is restored, or moves the commit index, or is ignored."""
+    """Infer from the next event whether a received snapshot was restored, only advanced the commit index, or was ignored."""
     offered = node.offered
     node.offered = None
     state = event.state
     if offered is None or offered.last <= node.commit:
         return
     index = offered.last
-    shown = state is None or state.commit is None or state.commit == index
+    commit_fits = state is None or state.commit is None or state.commit == index
     if node.log.has_prefix(offered):
-        if shown:
+        if commit_fits:
             node.commit = index
-    elif shown and isinstance(event, ApplyConfChange):
+    elif commit_fits and isinstance(event, ApplyConfChange):
         node.log = offered
         node.commit = index
         node.snapshot_index = index
@@ -267,7 +274,7 @@ def decide_snapshot(cluster: Cluster, node: Node, event: Event) -> None:
 
 
 def send_append_response(cluster: Cluster, node: Node, message: Message) -> None:
-    """An acknowledgement says: my log up to `index` is the leader's. A rejection names an entry of the own log."""
+    """Check that an acknowledged log matches the leader's, or that a rejection's hint names an entry of the node's own log."""
     if message.reject:
         _require_own_hint(cluster, node, message)
         return
@@ -278,22 +285,22 @@ def send_append_response(cluster: Cluster, node: Node, message: Message) -> None
         evidence = (_request(node),)
         expected = "a term with a leader"
         raise Violation(LOG_MATCHING, node.id, reason, "message.term", expected, message.term, evidence, ACKNOWLEDGES_APPEND)
-    leader = node.log if message.to == node.id else cluster.leader_log(message.term)
+    leader_log = node.log if message.to == node.id else cluster.leader_log(message.term)
     index = message.index
-    if index > node.log.last or index > leader.last:
+    if index > node.log.last or index > leader_log.last:
         reason = "it acknowledges entries that no leader sent"
         guard = ACKNOWLEDGES_APPEND
         if index > node.log.last:
             reason = "it acknowledges entries that it does not have"
             guard = ACKNOWLEDGES_OWN_ENTRY
-        expected = f"at most {min(node.log.last, leader.last)}"
+        expected = f"at most {min(node.log.last, leader_log.last)}"
         raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, index, (_request(node),), guard)
-    if node.log.at(index) != leader.at(index):
+    if node.log.at(index) != leader_log.at(index):
         reason = "it acknowledges entries that differ from the leader's"
-        expected = f"the leader's entry {index} of term {leader.at(index).last_term()}"
-        seen = f"its own of term {node.log.at(index).last_term()}"
+        expected = f"the leader's entry {index} of term {leader_log.at(index).last_term()}"
+        got = f"its own of term {node.log.at(index).last_term()}"
         evidence = (_request(node),)
-        raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, seen, evidence, ACKNOWLEDGES_OWN_ENTRY)
+        raise Violation(LOG_MATCHING, node.id, reason, "message.index", expected, got, evidence, ACKNOWLEDGES_OWN_ENTRY)
 
 
 def _require_own_hint(cluster: Cluster, node: Node, message: Message) -> None:
@@ -320,7 +327,7 @@ def _request(node: Node) -> Evidence | None:
 
 
 def receive_append_response(cluster: Cluster, node: Node, message: Message) -> None:
-    """The leader counts what its followers hold."""
+    """Record up to which index a follower has acknowledged the leader's log."""
     if node.role != "StateLeader" or message.term != node.term or message.reject:
         return
     if message.index > node.matched.get(message.from_, (0, 0))[0]:
@@ -328,14 +335,14 @@ def receive_append_response(cluster: Cluster, node: Node, message: Message) -> N
 
 
 def evaluate_commit(cluster: Cluster, node: Node, index: int) -> None:
-    """A leader's commit index moves to an entry of its own term that a quorum holds."""
+    """Check that a leader advances its commit index only to an entry of its own term that a quorum has acknowledged."""
     safety.require_leader(cluster, node, "evaluates a commit index", LEADER_COMMITS)
     if index <= node.commit:
         return
     acknowledged = safety.acknowledgements(node)
     safety.require_entry_of_own_term(node, index, acknowledged)
     holders = {peer for peer, (matched, _) in node.matched.items() if matched >= index}
-    if lack := node.lacks(holders, ACKNOWLEDGEMENTS):
-        raise safety.too_few_holders(node, Membership(node.voters, node.outgoing), index, holders, acknowledged, lack)
+    if broken_guard := node.lacks(holders, ACKNOWLEDGEMENTS):
+        raise safety.too_few_holders(node, Membership(node.voters, node.outgoing), index, holders, acknowledged, broken_guard)
     cluster.commit(node, index, node.term)
     node.commit = index

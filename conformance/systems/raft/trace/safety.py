@@ -1,6 +1,11 @@
-"""The rules of Raft's safety (Raft paper, figures 2 and 3), which every checker of Raft applies.
+"""The core safety rules of Raft (Raft paper, figures 2 and 3), shared by all three trace checkers.
 
-The checkers differ in how they learn what a node has done: by etcd's habits, from messages, or from changes of state.
+The checkers differ in how they learn what a node has done: trace/ predicts it from etcd's behaviour, paper/ infers it from
+messages, and facts/ reads it from state changes. They all call these functions, so that a rule and its error message exist
+once.
+
+A `require_` function raises a `Violation` if its rule is broken. Where each checker has to test the condition in its own way,
+the function here only builds the `Violation`.
 """
 
 from __future__ import annotations
@@ -30,7 +35,7 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, E
 
 
 def require_term_not_older(node: Replica, term: int, since: Evidence | None = None) -> None:
-    """A term never goes down."""
+    """Require that a node's term does not decrease."""
     if term < node.term:
         reason = "it becomes follower of an older term"
         expected = f"at least {node.term}"
@@ -38,7 +43,7 @@ def require_term_not_older(node: Replica, term: int, since: Evidence | None = No
 
 
 def require_newer_term(node: Replica, term: int) -> None:
-    """A campaign begins a term."""
+    """Require that a campaign starts a new term."""
     if term <= node.term:
         reason = "it campaigns in a term that is not newer"
         expected = node.term + 1
@@ -46,17 +51,17 @@ def require_newer_term(node: Replica, term: int) -> None:
 
 
 def require_no_other_vote(node: Replica, candidate: str) -> None:
-    """A node keeps the vote of its term."""
+    """Require that a node neither changes nor withdraws its vote within a term."""
     if node.vote not in ("", candidate):
-        deed = f"votes for node {candidate}" if candidate else "withdraws its vote"
-        reason = f"it {deed} in term {node.term} after it has voted for node {node.vote}"
+        action = f"votes for node {candidate}" if candidate else "withdraws its vote"
+        reason = f"it {action} in term {node.term} after it has voted for node {node.vote}"
         evidence = (node.last_vote(),)
         guard = guards.VOTED_FOR_NO_OTHER
         raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "message.to", node.vote, candidate or "none", evidence, guard)
 
 
 def count_vote(ledger: Ledger, term: int, voter: str, candidate: str, where: Evidence) -> None:
-    """A vote counts for ever, whatever the voter forgets."""
+    """Record a vote permanently, so that a second one in the same term is found even after the voter has restarted."""
     first, other = ledger.votes.setdefault((term, voter), (candidate, where))
     if first != candidate:
         reason = f"node {voter} has voted for two candidates in term {term}: node {first} and node {candidate}"
@@ -64,25 +69,25 @@ def count_vote(ledger: Ledger, term: int, voter: str, candidate: str, where: Evi
 
 
 def is_up_to_date(last_term: int, last_index: int, log: Log) -> bool:
-    """Whether a log with this last entry is at least as up to date as `log`, as far as that is known."""
+    """Return whether a log with this last entry is at least as up to date as `log`, as far as that is known."""
     own = log.last_term()
     return own is None or (last_term, last_index) >= (own, log.last)
 
 
-def behind(node: Replica, last_term: int, last_index: int, asked: Evidence) -> Violation:
-    """The violation of a vote for a candidate with this last entry, which is not up to date."""
+def behind(node: Replica, last_term: int, last_index: int, request: Evidence) -> Violation:
+    """Return the violation for a vote for a candidate with this last entry, which is not up to date."""
     reason = "it votes for a candidate whose log is behind its own"
     expected = f"at least {node.log.last_term()}/{node.log.last}"
-    seen = f"{last_term}/{last_index}"
+    got = f"{last_term}/{last_index}"
     field = "last term/index of the candidate"
-    return Violation(VOTE_UP_TO_DATE, node.id, reason, field, expected, seen, (asked,), guards.UP_TO_DATE)
+    return Violation(VOTE_UP_TO_DATE, node.id, reason, field, expected, got, (request,), guards.UP_TO_DATE)
 
 
 # ---- leaders
 
 
 def require_no_other_leader(ledger: Ledger, node: Replica, term: int) -> None:
-    """A term has one leader."""
+    """Require that no other node was elected in this term."""
     earlier = ledger.reigns.get(term)
     if earlier is not None and earlier.leader != node.id:
         reason = f"a second node becomes leader of term {term}"
@@ -94,14 +99,14 @@ def require_no_other_leader(ledger: Ledger, node: Replica, term: int) -> None:
 def too_few_votes(
     node: Replica, members: Membership, voters: tuple[str, ...], votes: Iterable[Evidence], guard: Guard | None = None
 ) -> Violation:
-    """The violation of a leader whose voters are no quorum of the members."""
+    """Return the violation for a leader whose voters are no quorum of the members."""
     reason = "it becomes leader without a quorum of votes"
     expected = f"votes of a majority of {shown(*members)}"
     return Violation(ELECTION_QUORUM, node.id, reason, "votes", expected, shown(voters), votes, guard)
 
 
 def begin_reign(ledger: Ledger, node: Replica) -> None:
-    """A node leads its term, with all that was committed before."""
+    """Make the node leader of its term, after checking that it has all entries committed in earlier terms."""
     reign = Reign(node.id, node.term, node.log, ledger.line)
     committed = ledger.committed_before(node.term)
     if committed is not None:
@@ -111,24 +116,26 @@ def begin_reign(ledger: Ledger, node: Replica) -> None:
 
 
 def require_leader(ledger: Ledger, node: Replica, what: str, guard: Guard | None) -> None:
-    """Only a leader does `what`."""
+    """Require that the node is leader. `what` describes its action for the message."""
     if node.role != "StateLeader":
         reason = f"it {what} without being leader"
         reign = ledger.reigns.get(node.term)
-        led = reign is not None and reign.leader == node.id  # for models/raft.py it is leader until the term ends
-        raise Violation(LEADER_ONLY, node.id, reason, "state.role", "StateLeader", node.role, guard=None if led else guard)
+        was_elected = reign is not None and reign.leader == node.id  # for models/raft.py it is leader until the term ends
+        raise Violation(
+            LEADER_ONLY, node.id, reason, "state.role", "StateLeader", node.role, guard=None if was_elected else guard
+        )
 
 
 # ---- commitment
 
 
 def acknowledgements(node: Replica) -> list[Evidence]:
-    """What a leader has heard from its followers."""
+    """Return the highest acknowledgement that a leader has received from each follower, as evidence."""
     return [Evidence(line, f"node {peer} has acknowledged up to index {index}") for peer, (index, line) in node.matched.items()]
 
 
 def require_entry_of_own_term(node: Replica, index: int, evidence: Iterable[Evidence]) -> None:
-    """A leader counts only the holders of an entry of its own term (Raft paper, figure 8)."""
+    """Require that a leader commits by counting replicas only an entry of its own term (Raft paper, figure 8)."""
     if index > node.log.last:
         reason = "it commits entries that it does not have"
         expected = f"at most {node.log.last}"
@@ -138,7 +145,7 @@ def require_entry_of_own_term(node: Replica, index: int, evidence: Iterable[Evid
 
 
 def older_term_counted(node: Replica, index: int, evidence: Iterable[Evidence | None]) -> Violation:
-    """The violation of a leader that commits an entry of an older term without one of its own behind it."""
+    """Return the violation for a leader that commits an entry of an older term without a later one of its own."""
     reason = f"a leader commits an entry of an older term by counting (entry {index} of term {node.log.at(index).last_term()})"
     expected = f"{node.commit}, or an entry of term {node.term}"
     return Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guards.ENTRY_OF_OWN_TERM)
@@ -152,7 +159,7 @@ def too_few_holders(
     evidence: Iterable[Evidence | None],
     guard: Guard | None = None,
 ) -> Violation:
-    """The violation of a commit of an entry whose holders are no quorum of the members."""
+    """Return the violation for the commit of an entry that no quorum of the members has."""
     reason = f"entry {index} is held by {shown(tuple(sorted(holders)))} only"
     expected = f"{node.commit}, without a majority of {shown(*members)}"
     return Violation(COMMIT_QUORUM, node.id, reason, "state.commit", expected, index, evidence, guard)
@@ -162,41 +169,41 @@ def too_few_holders(
 
 
 def applied_too_early(node: Replica, index: int, since: Evidence | None = None) -> Violation:
-    """The violation of an entry that is applied before it is committed."""
+    """Return the violation for an entry that is applied before it is committed."""
     reason = "it applies an entry that it does not know to be committed"
     expected = f"at most {node.commit}"
     return Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guards.APPLIES_COMMITTED)
 
 
 def applied_out_of_order(node: Replica, index: int, after: Collection[int], since: Evidence | None = None) -> Violation:
-    """The violation of an entry that is applied, although it follows none of the indexes `after`."""
+    """Return the violation for an applied entry that follows none of the indexes in `after`."""
     reason = "it does not apply entries in order"
-    expected = " or ".join(str(each + 1) for each in sorted(after))
+    expected = " or ".join(str(previous + 1) for previous in sorted(after))
     guard = guards.APPLIES_FORWARD if index < min(after) else None
     return Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.index", expected, index, (since,), guard)
 
 
 def require_own_entry(node: Replica, index: int, term: int | None, payload: str | None, since: Evidence | None = None) -> Log:
-    """An applied entry is that of the log. Returns the log up to it."""
+    """Require that an applied entry is the one in the node's log. Return the log up to it."""
     own = node.log.at(index)
     if (term is not None and own.last_term() not in (None, term)) or not own.segment.fits(index, payload):
         reason = "it applies another entry than its log has"
         expected = f"{own.last_term()}/{own.segment.payload(index)}"
-        seen = f"{term}/{payload}"
+        got = f"{term}/{payload}"
         guard = guards.APPLIES_COMMITTED
-        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.term/payload", expected, seen, (since,), guard)
+        raise Violation(STATE_MACHINE_SAFETY, node.id, reason, "args.term/payload", expected, got, (since,), guard)
     return own
 
 
 def note_applied(ledger: Ledger, node: Replica, index: int) -> None:
-    """Reads that are requested from now on must see this entry."""
+    """Record an applied entry. Reads that are requested from now on must observe it."""
     if index > ledger.applied_index:
         ledger.applied_index = index
         ledger.applied = Evidence(ledger.line, f"node {node.id} applies entry {index}")
 
 
 def ask_read(ledger: Ledger, node: Replica, read: str) -> None:
-    """A client requests a read: the response must have what is applied by now."""
+    """Record a read request, with the highest applied index, which its response must include."""
     if read in ledger.reads:
         raise CannotBeJudged(f"args.id: expected ids that do not repeat, got {read!r} again")
     leads = node.term if node.role == "StateLeader" else None
@@ -204,20 +211,20 @@ def ask_read(ledger: Ledger, node: Replica, read: str) -> None:
 
 
 def take_read(ledger: Ledger, read: str) -> AskedRead:
-    """The request of a read that is served now."""
+    """Remove and return the request of a read that is served now."""
     if read not in ledger.reads:
         raise CannotBeJudged(f"args.id: expected a read that was requested, got {read!r}")
     ledger.reads_answered += 1
     return ledger.reads.pop(read)
 
 
-def stale_read(node: Replica, read: str, asked: AskedRead, index: int, guard: Guard | None = None) -> Violation:
-    """The violation of a read that is served as of an index below the least that it must see."""
+def stale_read(node: Replica, read: str, request: AskedRead, index: int, guard: Guard | None = None) -> Violation:
+    """Return the violation for a read that is served as of a lower index than it must observe."""
     reason = f"the read {read} does not observe what had been applied when it was requested"
-    evidence = (asked.applied, Evidence(asked.line, f"the read {read} is requested"))
-    return Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", f"at least {asked.least}", index, evidence, guard)
+    evidence = (request.applied, Evidence(request.line, f"the read {read} is requested"))
+    return Violation(READS_ARE_LINEARIZABLE, node.id, reason, "args.index", f"at least {request.least}", index, evidence, guard)
 
 
 def panic(node: Replica, reason: str) -> Violation:
-    """The violation of a node that stops."""
+    """Return the violation for a node that has panicked."""
     return Violation(NO_PANIC, node.id, "it finds its own state impossible", "action", "no panic", reason)

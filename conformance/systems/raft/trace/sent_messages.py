@@ -1,4 +1,9 @@
-"""Which messages were sent: a compact set of fingerprints, since with unlimited delay every one of them may still arrive."""
+"""A compact hash table of all messages that were sent in a Raft trace.
+
+The checkers require that every received message was sent before. The network may delay or duplicate a message without limit, so
+none can ever be forgotten. To keep long traces in memory, only a 64-bit fingerprint of each is stored, in flat arrays instead
+of a dict.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +15,7 @@ _MASK = 0xFFFF_FFFF_FFFF_FFFF
 
 
 def fingerprint(message: Message) -> int:
-    """64 bits for all fields of a message. Two that differ share one with probability 2**-64."""
+    """Hash the fields of a message to 64 bits. Two different messages collide with probability 2**-64."""
     snapshot = message.snapshot
     count = message.entry_count
     return hash(
@@ -49,12 +54,12 @@ class SentMessages:
         return self._count
 
     def size_bytes(self) -> int:
-        """Size of the arrays."""
+        """Return the size of the arrays."""
         return self._keys.itemsize * len(self._keys) + self._values.itemsize * len(self._values)
 
     def get(self, key: int) -> int | None:
-        """The value of a key, None if it is not there."""
-        key = key & _MASK or 1
+        """Return the value of a key, or None if it is absent."""
+        key = key & _MASK or 1  # 0 marks an empty slot.
         keys = self._keys
         mask = self._mask
         slot = key & mask
@@ -66,13 +71,13 @@ class SentMessages:
 
     def put(self, key: int, value: int) -> None:
         """Set the value of a key."""
-        if 3 * self._count > 2 * self._mask:
+        if 3 * self._count > 2 * self._mask:  # The table is two thirds full.
             self._grow()
         if self._set(key & _MASK or 1, value):
             self._count += 1
 
     def _set(self, key: int, value: int) -> bool:
-        """Whether the key is new."""
+        """Store a value by linear probing, and return whether the key is new."""
         keys = self._keys
         mask = self._mask
         slot = key & mask

@@ -1,4 +1,10 @@
-"""The state that an event shows, held against the one that follows from the events before."""
+"""Compares the state that a Raft event reports with the state that the checker has predicted from the earlier events.
+
+Nearly every event of an etcd trace includes the node's term, vote, role, commit index, last index and voters. Any unexplained
+difference is a violation, and the field that differs determines which property is reported.
+
+Some effects cannot be predicted, such as whether a received snapshot was restored. `catch_up` reads those from the event first.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +35,7 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, V
 
 
 def told(state: State | None, field: str, event: str) -> int:
-    """A number that only this event can show; what is left out elsewhere follows from other events."""
+    """Return a field of the state that this kind of event must report, since no other event implies it."""
     number: int | None = None if state is None else getattr(state, field)
     if number is None:
         raise CannotBeJudged(f"state.{field}: expected in an event {event}, since no other event contains it")
@@ -37,7 +43,7 @@ def told(state: State | None, field: str, event: str) -> int:
 
 
 def check(cluster: Cluster, node: Node, event: Event) -> None:
-    """What an event is judged by that changes neither role nor commit index itself."""
+    """Check the reported state of an event that itself changes neither the role nor the commit index."""
     node.pending = None
     if node.offered is not None or node.role == "StateLeader":
         catch_up(cluster, node, event)
@@ -45,7 +51,7 @@ def check(cluster: Cluster, node: Node, event: Event) -> None:
 
 
 def catch_up(cluster: Cluster, node: Node, event: Event) -> None:
-    """Effects of earlier events that only the next one shows: a snapshot that was taken or not, entries that were appended."""
+    """Apply the effects of earlier events that only this one reveals: a restored snapshot, or a leader's appended entries."""
     if node.offered is not None:
         replication.decide_snapshot(cluster, node, event)
     if node.role != "StateLeader":
@@ -61,7 +67,7 @@ def catch_up(cluster: Cluster, node: Node, event: Event) -> None:
 
 
 def compare(cluster: Cluster, node: Node, state: State | None) -> None:
-    """Compare the fields of the state that are there."""
+    """Compare the reported state with the predicted one. Usually they are equal, and one test suffices."""
     if state is None:
         cluster.assumptions += 1
     elif (
@@ -78,7 +84,7 @@ def compare(cluster: Cluster, node: Node, state: State | None) -> None:
 
 
 def _explain(cluster: Cluster, node: Node, state: State) -> None:
-    """States may differ where the source leaves something out, or shows it only now; all else is a violation."""
+    """Raise a violation for the first field that differs, unless the trace omits it or reveals it only now."""
     if None in (state.term, state.vote, state.commit, state.role, state.last_index, state.voters, state.voters_outgoing):
         cluster.assumptions += 1
     if state.term not in (None, node.term):
@@ -88,9 +94,9 @@ def _explain(cluster: Cluster, node: Node, state: State) -> None:
     if state.vote not in (None, node.vote):
         reason = f"its vote in term {node.term} is not the one it cast"
         expected = node.vote or "none"
-        seen = state.vote or "none"
+        got = state.vote or "none"
         guard = VOTED_FOR_NO_OTHER if node.vote and state.vote else None
-        raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "state.vote", expected, seen, (node.last_vote(),), guard)
+        raise Violation(ONE_VOTE_PER_TERM, node.id, reason, "state.vote", expected, got, (node.last_vote(),), guard)
     if state.last_index is not None and state.last_index != node.log.last:
         broken, guard = _broken_by_log(cluster, node, state.last_index)
         reason = "its log is not what the events before give"
@@ -104,7 +110,7 @@ def _explain(cluster: Cluster, node: Node, state: State) -> None:
         if state.role != "StatePreCandidate" or node.role == "StateLeader":
             reason = "its role is not what the events before give"
             raise Violation(LEADER_ONLY, node.id, reason, "state.role", node.role, state.role)
-        cluster.assumptions += 1  # the role before is missing in some traces
+        cluster.assumptions += 1  # Some traces have no event for becoming pre-candidate.
         node.role = "StatePreCandidate"
 
 
@@ -121,15 +127,15 @@ def _broken_by_commit(node: Node, commit: int) -> tuple[Property, Guard | None]:
 
 
 def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> None:
-    """The configuration, and after a change what its outgoing half has become: some events are judged by it."""
+    """Compare the reported voters with the predicted ones. After a change, this also settles the outgoing half."""
     if state is None:
         return
     reason = "its configuration is not what the changes that it applied give"
     if state.voters is not None and state.voters != node.voters:
         if not membership.same(state.voters, node.voters):
             expected = shown(node.voters)
-            seen = shown(state.voters)
-            raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, seen)
+            got = shown(state.voters)
+            raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters", expected, got)
         node.voters = state.voters
     outgoing = state.voters_outgoing
     if outgoing is None:
@@ -138,5 +144,5 @@ def compare_configuration(cluster: Cluster, node: Node, state: State | None) -> 
         membership.settle_outgoing(cluster, node, outgoing)
     elif not membership.same(outgoing, node.outgoing):
         expected = shown(node.voters, node.outgoing)
-        seen = shown(node.voters, outgoing)
-        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, seen)
+        got = shown(node.voters, outgoing)
+        raise Violation(CONFIG_CHANGE, node.id, reason, "state.voters_outgoing", expected, got)

@@ -1,8 +1,10 @@
-"""What a node may have on its disk, and what it must have.
+"""Tracks what a Raft node must and may have on its disk, so that the trace checker can tell if a restart has lost too much.
 
-A Ready hands out what is to be written; answers leave after the write. So an answer that is received proves that all up to its
-Ready is stored, and a crash may undo any later part: of what is being written the entries come first, one by one, then term and
-vote (etcd-io/raft doc.go; etcd server/storage/wal). Commit indexes need not be stored.
+etcd's trace has no event for a completed write. It records only a Ready, the batch of data that the node hands over to be
+written. But responses leave after the write, so a received response proves that everything up to its Ready is stored.
+
+A crash may undo any later part. Within a write the entries come first, one by one, and then the term and vote (etcd-io/raft
+doc.go; etcd server/storage/wal). The commit index need not be stored.
 """
 
 from __future__ import annotations
@@ -15,7 +17,7 @@ from kubeproof.conformance.systems.raft.trace.log_trie import Log, common_prefix
 
 
 class Written(NamedTuple):
-    """What is stored when the Readys from `ready` on are written, up to the next `Written`."""
+    """The contents of the disk once the Ready with the number `ready` is written, until the next one that changes them."""
 
     ready: int
     term: int
@@ -40,13 +42,13 @@ class Survivor(NamedTuple):
 
 
 class StableStorage:
-    """One node's. Readys are counted from 1, through all restarts."""
+    """The possible contents of one node's disk. Readys are numbered from 1, across all restarts."""
 
     __slots__ = ("_restarts", "_window", "begun", "proof", "readys")
 
     def __init__(self, log: Log) -> None:
         self.readys = 0
-        # Whether the node has loaded its state once; the line of the answer that proves the first state of the window.
+        # Whether the node has ever loaded its state, and the line of the response that proves the window's first state.
         self.begun = False
         self.proof = 0
         self._restarts: list[Restart] = []
@@ -54,29 +56,32 @@ class StableStorage:
         self._window = deque([Written(0, 0, "", log)])
 
     def copy(self) -> StableStorage:
-        """A copy that shares nothing mutable."""
+        """Return a copy that shares nothing mutable."""
         other = StableStorage(self._window[0].log)
-        other.readys, other.begun, other.proof = self.readys, self.begun, self.proof
-        other._restarts, other._window = list(self._restarts), deque(self._window)
+        other.readys = self.readys
+        other.begun = self.begun
+        other.proof = self.proof
+        other._restarts = list(self._restarts)
+        other._window = deque(self._window)
         return other
 
     def stored(self) -> Written:
-        """What is stored for certain."""
+        """Return the latest state that is certainly stored."""
         return self._window[0]
 
     def assume_stored(self, term: int, vote: str, log: Log) -> None:
-        """Without any Ready it is unknown what was stored: all of this may have been, or a part."""
+        """Allow that this state, or a part of it, is stored. That is for traces without any Ready."""
         self._window.append(Written(self.readys, term, vote, log))
 
     def ready(self, term: int, vote: str, log: Log) -> None:
-        """A Ready is handed out in this state."""
+        """Record that the node hands over a Ready in this state."""
         self.readys += 1
         last = self._window[-1]
         if last.log != log or last.term != term or last.vote != vote:
             self._window.append(Written(self.readys, term, vote, log))
 
     def confirm(self, ready: int, line: int) -> Restart | None:
-        """An answer of this Ready is received on `line`, so it was written. The restart that has shown the contrary, if any."""
+        """Record that a Ready was written, as its response arrives on `line`. Return the restart that contradicts it, if any."""
         window = self._window
         if not self._restarts or ready > self._restarts[-1].readys:
             while len(window) > 1 and window[1].ready <= ready:
@@ -86,7 +91,7 @@ class StableStorage:
         return self._lost_by(ready)
 
     def is_lost(self, ready: int) -> bool:
-        """Whether a restart has shown that this Ready was not written."""
+        """Return whether a restart has revealed that this Ready was not written."""
         return bool(self._restarts) and ready <= self._restarts[-1].readys and self._lost_by(ready) is not None
 
     def _lost_by(self, ready: int) -> Restart | None:
@@ -94,19 +99,20 @@ class StableStorage:
         return restart if ready > restart.survived else None
 
     def survivors(self, last_index: int) -> list[Survivor]:
-        """Every state in which a crash now leaves a log of this length, the latest first."""
+        """Return every state with a log of this length that a crash can leave now, the latest first."""
         found = []
         states = list(self._window)
         for written, following in zip(states, [*states[1:], None], strict=True):
             survived = self.readys if following is None else following.ready - 1
             if written.log.last == last_index:
                 found.append(Survivor(written.log, written, survived))
+            # A torn write: some of the next Ready's entries are stored, but not yet its term and vote.
             if following is not None and common_prefix(written.log, following.log) < last_index <= following.log.last:
                 found.append(Survivor(following.log.at(last_index), written, survived))
         return found[::-1]
 
     def restart(self, term: int, vote: str, log: Log, survived: int, line: int) -> None:
-        """The node has started with this."""
+        """Record the state that the node has loaded, which is certainly on its disk."""
         if self.readys or self._restarts:
             self._restarts.append(Restart(self.readys, survived, line))
         self.begun = True

@@ -1,4 +1,9 @@
-"""How a node starts: from nothing, from a snapshot, or again from what a crash has left on its disk."""
+"""The rules of the Raft trace checker for starts and restarts: a node must come back with everything that it has acknowledged.
+
+A start spans several events. `start` reports the length of the stored log, and the first `become_follower` the stored term,
+vote and commit index. Together they must match a state that a crash can have left on the disk (`stable_storage`). If several
+logs fit, the checker continues with one copy of the node for each, until later events rule the others out.
+"""
 
 from __future__ import annotations
 
@@ -13,55 +18,55 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, E
 
 
 def start(cluster: Cluster, event: Start) -> None:
-    """`commit` is the index before the first stored entry, `last_index` that of the last one."""
+    """Check a `start` event. Its `commit` is the index before the first stored entry, and `last_index` that of the last."""
     if not event.actor:
         raise CannotBeJudged("actor: expected the id of a node, got none")
-    before = told(event.state, "commit", "start")
+    snapshot_index = told(event.state, "commit", "start")
     last = told(event.state, "last_index", "start")
     node = cluster.nodes.get(event.actor)
     if node is not None:
-        _start_again(cluster, node, before, last)
-    elif last == before:
+        _start_again(cluster, node, snapshot_index, last)
+    elif last == snapshot_index:
         node = cluster.nodes[event.actor] = Node(event.actor, cluster.stored_before(event.actor, last))
-        node.begin(node.log, before)
+        node.begin(node.log, snapshot_index)
     else:
-        raise begun_before(event.actor, before, last)
+        raise begun_before(event.actor, snapshot_index, last)
     if event.args is not None:
         node.applied = event.args.applied
 
 
-def begun_before(actor: str, before: int, last: int) -> CannotBeJudged:
-    """The error for a first start with entries that nothing explains."""
+def begun_before(actor: str, snapshot_index: int, last: int) -> CannotBeJudged:
+    """Return the error for a first start with entries that no event explains."""
     return CannotBeJudged(
-        f"state.last_index: expected {before} at the first start of node {actor}, got {last}: "
+        f"state.last_index: expected {snapshot_index} at the first start of node {actor}, got {last}: "
         "no event contains its stored entries; the trace must begin with the cluster's first start"
     )
 
 
-def _start_again(cluster: Cluster, node: Node, before: int, last: int) -> None:
+def _start_again(cluster: Cluster, node: Node, snapshot_index: int, last: int) -> None:
     others = cluster.alternatives.pop(node.id, [])
     if not node.storage.readys:
         # It is unknown what was handed out to be written: whatever was in memory may be stored.
         cluster.assumptions += 1
-        for each in (node, *others):
-            each.storage.assume_stored(each.term, each.vote, each.log)
-    disks = [each.storage for each in (node, *others) if each.storage.survivors(last)]
+        for alternative in (node, *others):
+            alternative.storage.assume_stored(alternative.term, alternative.vote, alternative.log)
+    disks = [alternative.storage for alternative in (node, *others) if alternative.storage.survivors(last)]
     if not disks:
         raise _lost(node, "state.last_index", last)
     node.storage, *node.other_disks = disks
-    node.begin(node.storage.survivors(last)[0].log, min(before, last))
+    node.begin(node.storage.survivors(last)[0].log, min(snapshot_index, last))
 
 
 def load_stored_state(cluster: Cluster, node: Node, state: State | None) -> None:
-    """The stored term, vote and commit index are loaded, which ends the start."""
+    """Check the term, vote and commit index that a node loads from its storage, which completes its start."""
     term = told(state, "term", "become_follower")
     commit = told(state, "commit", "become_follower")
     vote = None if state is None else state.vote
     possible = [
-        (disk, each)
+        (disk, survivor)
         for disk in (node.storage, *node.other_disks)
-        for each in disk.survivors(node.log.last)
-        if not disk.begun or (each.written.term == term and vote in (None, each.written.vote))
+        for survivor in disk.survivors(node.log.last)
+        if not disk.begun or (survivor.written.term == term and vote in (None, survivor.written.vote))
     ]
     if not possible:
         raise _lost(node, "state.term/vote", f"term {term}, vote {vote or 'none'}")
@@ -73,34 +78,34 @@ def load_stored_state(cluster: Cluster, node: Node, state: State | None) -> None
     if vote is None:
         vote = possible[0][1].written.vote
     _go_on_as(cluster, node, possible, term, vote, commit)
-    for each in (cluster.nodes[node.id], *cluster.alternatives.get(node.id, ())):
-        compare(cluster, each, state)
+    for alternative in (cluster.nodes[node.id], *cluster.alternatives.get(node.id, ())):
+        compare(cluster, alternative, state)
 
 
 def _go_on_as(
     cluster: Cluster, node: Node, possible: list[tuple[StableStorage, Survivor]], term: int, vote: str, commit: int
 ) -> None:
-    """Every log that may have survived is a possible state of the node; later events show which it is."""
+    """Continue with one copy of the node for each log that may have survived. Later events reveal the right one."""
     node.term = term
     node.vote = vote
     node.starting = False
-    disks = {each.log: disk for disk, each in possible}
-    survived = max(each.survived for _, each in possible)
+    disks = {survivor.log: disk for disk, survivor in possible}
+    survived = max(survivor.survived for _, survivor in possible)
     node.other_disks = []
     nodes = [node, *(node.copy() for _ in range(1, len(disks)))]
     fitting = []
     failed: Violation | None = None
-    for each, (log, disk) in zip(nodes, disks.items(), strict=True):
-        each.log = log
-        each.commit = commit
+    for alternative, (log, disk) in zip(nodes, disks.items(), strict=True):
+        alternative.log = log
+        alternative.commit = commit
         try:
-            cluster.commit(each, commit, term)
+            cluster.commit(alternative, commit, term)
         except Violation as violation:
             failed = violation
             continue
-        each.storage = disk.copy()
-        each.storage.restart(term, vote, log, survived, cluster.line)
-        fitting.append(each)
+        alternative.storage = disk.copy()
+        alternative.storage.restart(term, vote, log, survived, cluster.line)
+        fitting.append(alternative)
     if failed is not None and not fitting:
         raise failed
     cluster.nodes[node.id] = fitting[0]
@@ -109,11 +114,11 @@ def _go_on_as(
         cluster.alternatives[node.id] = fitting[1:]
 
 
-def _lost(node: Node, field: str, seen: object) -> Violation:
+def _lost(node: Node, field: str, got: object) -> Violation:
     stored = node.storage.stored()
     last = f"{stored.log.last_term()}/{stored.log.last}"
     expected = f"at least term {stored.term}, vote {stored.vote or 'none'}, last entry {last}"
     reason = "after a restart it lacks state stored before one of its responses was delivered"
     what = f"a response of node {node.id} arrives, so the state that it acknowledges must be on disk"
     proof = Evidence(node.storage.proof, what) if node.storage.proof else None
-    return Violation(DURABLE_STATE, node.id, reason, field, expected, seen, (proof,))
+    return Violation(DURABLE_STATE, node.id, reason, field, expected, got, (proof,))

@@ -1,4 +1,9 @@
-"""When events were logged: whether a trace is in order, and whether its logger has dropped some."""
+"""Uses the timestamps of an etcd trace to tell a logging problem from a violation of Raft.
+
+Events that are out of order or missing look like bugs to the checker. Missing ones are a real risk, because etcd's logger, zap,
+samples by default: after 100 similar lines in a second it keeps only every hundredth. So before a violation is reported,
+`Times.review` looks for time going backwards, and for such a burst followed by a gap. Then the input is reported as invalid.
+"""
 
 from __future__ import annotations
 
@@ -13,12 +18,12 @@ from kubeproof.conformance.systems.raft.trace.violation import CannotBeJudged, V
 
 # zap's default for production, and etcd's: of each second the first hundred lines with the same text, then every hundredth.
 SAMPLED_FIRST = 100
-# Between two lines of which ninety-nine others were dropped goes at least so many times what goes between quick ones.
+# A gap that hides 99 dropped lines is at least this many times as long as a short interval between lines.
 _WIDE = 50
 
 
 class Times:
-    """The times of a trace's events in seconds, not a number where there is none, and their lines."""
+    """The time of each event of a trace in seconds, or NaN if it has none, and its line."""
 
     def __getitem__(self, at: int) -> float:
         return self._times[at]
@@ -28,12 +33,12 @@ class Times:
         self._lines = array("Q")
 
     def add(self, line: int, time: object) -> None:
-        """The next event: `time` is what the logger has written."""
+        """Record the next event. `time` is the value that the logger has written."""
         self._times.append(time if type(time) is float and time < 1e11 else seconds(time))
         self._lines.append(line)
 
     def review(self, violation: Violation) -> None:
-        """Raise CannotBeJudged if the events before it are not in order, or not all there."""
+        """Raise CannotBeJudged if the events before a violation are out of order or incomplete."""
         count = bisect_right(self._lines, violation.line)
         # What comes too early may be the event itself: the next one shows it.
         for at, (time, following) in enumerate(pairwise(self._times[: count + 1]), 1):
@@ -59,28 +64,29 @@ class Times:
 
 
 class Unsampled(Exception):
-    """More events follow each other quickly than a logger that samples leaves."""
+    """Raised when a burst of events is longer than a sampling logger would keep, which proves that sampling is off."""
 
 
 def first_dropped(times: Sequence[float]) -> int | None:
-    """The last event before a gap that sampling has left, None if there is none; raises Unsampled."""
+    """Return the index of the last event before the first gap that sampling has left, or None. Raises Unsampled."""
     first = None
-    begin = 0
-    while begin < len(times) and not isnan(times[begin]):
-        end = bisect_right(times, times[begin] + 1, begin)
-        last = begin + SAMPLED_FIRST - 1
+    start = 0
+    # Examine one second at a time. `last` is the last event in it that a sampling logger is sure to keep.
+    while start < len(times) and not isnan(times[start]):
+        end = bisect_right(times, times[start] + 1, start)
+        last = start + SAMPLED_FIRST - 1
         if last < end:
-            quick = sorted(later - earlier for earlier, later in pairwise(times[begin : last + 1]))[SAMPLED_FIRST // 10]
-            if any(later - earlier <= _WIDE * quick for earlier, later in pairwise(times[last:end])):
+            short_interval = sorted(later - earlier for earlier, later in pairwise(times[start : last + 1]))[SAMPLED_FIRST // 10]
+            if any(later - earlier <= _WIDE * short_interval for earlier, later in pairwise(times[last:end])):
                 raise Unsampled
-            if first is None and last + 1 < len(times) and times[last + 1] - times[last] > _WIDE * quick:
+            if first is None and last + 1 < len(times) and times[last + 1] - times[last] > _WIDE * short_interval:
                 first = last
-        begin = end
+        start = end
     return first
 
 
 def seconds(time: object) -> float:
-    """Seconds since 1970, of any of zap's formats; not a number if it is none."""
+    """Convert a time in any of zap's formats to seconds since 1970, or to NaN if it is no time."""
     if isinstance(time, str):
         try:
             return datetime.fromisoformat(time).timestamp()
