@@ -1,4 +1,12 @@
-"""Counts what each rule about controllers finds in the writes of logs. It needs nothing of their history but notices."""
+"""Runs the shared rules about controllers (kubernetes/rules/) on the writes reconstructed from logs, and tallies the results.
+
+For each rule it records which writes were checked, why others were skipped, and which seem to violate it. These are only
+suspects: logs/rules/controllers.py decides at the end whether the logs were complete enough to prove them.
+
+The rules accept whatever a stale cache justifies, but logs do not show caches. So this module assumes an informer lag
+(`--cache-lag`), and extends it while a leader is paused or after an API server restarts. Its input is only notices
+(notices.py), so it can run in a worker process.
+"""
 
 from __future__ import annotations
 
@@ -25,8 +33,10 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import BINDS, WORKL
 from kubeproof.conformance.systems.kubernetes.rules.checker import UNREADABLE, Checker, describe, is_violated
 from kubeproof.conformance.systems.kubernetes.rules.rule import Rule
 
-LAG_S, LONGEST_LAG_S = 5.0, 60.0
-"""The assumed lag of caches: usually, and after a disturbance. A reflector backs off for up to 60 s (client-go, reflector.go)."""
+LAG_S = 5.0
+"""The informer lag that is usually assumed."""
+LONGEST_LAG_S = 60.0
+"""The lag that is assumed after a disturbance. A reflector backs off for up to 60 s (client-go, reflector.go)."""
 RENEWAL_S = 4.0
 """A leader renews its Lease every 2 s. One that has not for so long is paused or cut off, and so are its informers."""
 SKEW_S = 0.1
@@ -36,7 +46,7 @@ SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
 
 
 def _find_possible_actors(rule: Rule, write: Write) -> list[str]:
-    """The controller of a workload creates only objects that such a workload owns."""
+    """Return the actors of a rule that may have made a write. A workload's controller creates only what that workload owns."""
     if not write.creates:
         return [*rule.actors]
     kinds = {resource_of(owner.get("kind", ""), "") for owner in owners(write.new)}
@@ -72,7 +82,9 @@ class Suspect(NamedTuple):
 
 @dataclass(slots=True)
 class Tally:
-    """The writes of a rule: the revisions of the `first` and `last` that it has checked, and why it has `skipped` others."""
+    """The results of one rule: the revisions of the `first` and `last` write that it has checked, and why it has `skipped`
+    others.
+    """
 
     kinds: set[str] = field(default_factory=set)
     first: int = 0
@@ -89,7 +101,10 @@ class Summary(NamedTuple):
 
 
 class Tallies:
-    """Checks the writes that notices tell of. Of the other arguments, it reads only what is settled once the logs are read."""
+    """Checks the writes that notices describe.
+
+    From its arguments it reads only what no longer changes once the logs are read, so a worker's copy of them suffices.
+    """
 
     def __init__(self, settings: Settings, audited: Audited, clocks: Clocks, coverage: Coverage) -> None:
         self._settings = settings
@@ -135,9 +150,12 @@ class Tallies:
         if not 0 < write.time < self._passed + SKEW_S:
             self._pass_time(write.time)
         for rule in self._checker.about(write.kind, write.actor or None, write.change):
-            # A write without an actor is right if it would be, whichever of the rule's actors had made it.
-            for actor in (write.actor,) if write.actor or not rule.actors else _find_possible_actors(rule, write):
-                self._check_rule(rule, write if actor == write.actor else write._replace(actor=actor), place, write.actor)
+            if write.actor or not rule.actors:
+                self._check_rule(rule, write, place, write.actor)
+                continue
+            # A write with an unknown actor is right if it would be, whichever of the rule's actors had made it.
+            for actor in _find_possible_actors(rule, write):
+                self._check_rule(rule, write._replace(actor=actor), place, write.actor)
 
     def _check_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
         tally = self._tallies[rule.id]
@@ -154,7 +172,8 @@ class Tallies:
         if finding is None:
             return
         tally.kinds.add(write.kind)
-        tally.first, tally.last = tally.first or self._revision, self._revision
+        tally.first = tally.first or self._revision
+        tally.last = self._revision
         if finding:
             return
         if (rule.actors and not known_actor) or not (write.time or write.change == BINDS):

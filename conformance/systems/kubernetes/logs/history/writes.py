@@ -1,4 +1,15 @@
-"""Makes the writes that rules check of the versions in logs, and infers those whose responses have no version."""
+"""Reconstructs from logs the writes (actor, old object, new object) that the shared rules about controllers check.
+
+The simple case is two consecutive versions of an object, with the audited request that made the second. The rest of this module
+handles what logs omit:
+
+- The response to a binding, an eviction or a deletion may contain no object. Its effect is then inferred from the previous
+  version.
+- A version may lack its content, or its predecessor. The object is then marked as unknown (gaps.py), and the write is skipped.
+- A change that no logged request explains shows that the audit logs are incomplete.
+
+tallies.py feeds it with notices (notices.py), and gets the writes by callbacks.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +48,9 @@ _CHANGES = {
     "delete": _DELETION,
     "deletecollection": _DELETION,
 }
+"""The changes that a request may make, by its subresource or verb."""
 _EFFECTS = {facts.BOUND: (BINDS,), facts.DELETING: _DELETION, facts.REMOVED: _DELETION}
+"""The changes that the result of an Outcome implies."""
 
 
 class Writes:
@@ -62,7 +75,7 @@ class Writes:
         self._inferred: dict[str, Outcome] = {}
         """By UID, the response from which the latest version of an object is inferred."""
         self.deleting_until = 0.0
-        """When the last deletion ended of those that were inferred at their start."""
+        """The latest end of an inferred deletion. Such a deletion is added at the start of its request."""
         self._begin = 0
         """The first revision that a request in the audit logs has certainly made."""
 
@@ -90,7 +103,7 @@ class Writes:
             self._remove_unseen(absent.resource, key, old, is_watched=False)
 
     def _note_unreadable(self, kind: str, name: str) -> None:
-        """Other properties need fewer fields, so the logs stay valid."""
+        """Skip an object that cannot be decoded. The logs stay valid, since other properties need fewer fields."""
         self._store.doubt(kind, _key(name), is_new=True)
         self._skip_request(kind, None)
 
@@ -147,15 +160,18 @@ class Writes:
         return version.follows_whole and not self._store.is_unknown(version.resource, _key(version.name))
 
     def _add_change(self, version: Changed, request: facts.Request | None, old: Object, new: Object | None) -> None:
+        """Add the write that turns a known object into its next version, and find the request that has made it."""
         kind = version.resource
         name = version.name
         outcome = None
         if (rival := version.rival) is not None and request is not None and rival.sender and not request.is_new:
+            # A deletion and another write have both returned this version. The kind of change tells which has made it.
             is_deletion = Write("", kind, old, new).change in _DELETION
-            request = rival if (rival.verb == "delete") == is_deletion else request
+            if (rival.verb == "delete") == is_deletion:
+                request = rival
         inferred = self._inferred.pop(old["metadata"]["uid"], None)
         if inferred and new and (later := _with_effect(new, inferred)) is not new:
-            # This version has come first. Caches may have it, and the next one is still to come.
+            # This version precedes the write that was inferred. Caches may have it, and that write's version is still to come.
             self._history.add(
                 Write(request.sender if request else "", kind, old, new, revision=version.at, time=self._history.now)
             )
@@ -179,11 +195,13 @@ class Writes:
             self._add(kind, old, new, request, version.place, version.at)
 
     def _add_without_content(self, version: Changed, request: facts.Request | None, old: Object | None) -> None:
-        """etcd's events and reduced objects only say that something has changed. A response may say what."""
+        """Handle a version from etcd's events or a reduced object, which only says that something changed. A response may say
+        what.
+        """
         kind = version.resource
         key = _key(version.name)
         outcomes = version.outcomes
-        for outcome in [each for each in outcomes if each.result in _EFFECTS]:
+        for outcome in [candidate for candidate in outcomes if candidate.result in _EFFECTS]:
             if old and not request and (new := _with_effect(old, outcome) or _marked(old, outcome, 0)) is not old:
                 self._add(kind, old, new, outcome.request, outcome.request.place, version.at)
                 return
@@ -196,7 +214,7 @@ class Writes:
             self._skip_request(kind, None)
 
     def _add_first(self, version: Changed, request: facts.Request | None, new: Object | None) -> None:
-        """The object is older than the logs, or they lack its creation."""
+        """Add the first known version of an object that is older than the logs, or whose creation they lack."""
         kind = version.resource
         key = _key(version.name)
         if request is not None or version.is_watched:
@@ -241,7 +259,7 @@ class Writes:
             self._check(write, place)
 
     def _presume_actor(self, write: Write) -> str:
-        """Return the actor of a write that no audit log has, where only one comes into question."""
+        """Return the actor of a write that no audit log has, if only one is possible, or else ""."""
         if write.change == BINDS and at(write.new, "spec", "schedulerName") == "default-scheduler":
             return SCHEDULER
         return "kube-apiserver" if write.new is None and self._begin and _goes_without_request(write.kind) else ""
@@ -285,7 +303,9 @@ def _with_effect(value: Object, outcome: Outcome) -> Object | None:
     is_running = outcome.resource == "pods" and node_of(value) and not has_ended(value)
     if outcome.result == facts.REMOVED or (outcome.resource == "pods" and not is_running and not finalizers(value)):
         return None
-    return _marked(value, outcome, (at(value, "spec", "terminationGracePeriodSeconds") or 0) if is_running else 0)
+    if not is_running:
+        return _marked(value, outcome, 0)
+    return _marked(value, outcome, at(value, "spec", "terminationGracePeriodSeconds") or 0)
 
 
 def _marked(value: Object, outcome: Outcome, grace_s: int) -> Object:
@@ -314,7 +334,7 @@ def _make_request(verb: str, subresource: str) -> Request:
 
 
 def _is_explained(version: Changed, request: facts.Request | None, old: Object, new: Object | None, *, is_inferred: bool) -> bool:
-    """Whether a request alone can have made a version of the one before it."""
+    """Whether the request alone can have turned `old` into `new`. If not, the logs lack a write in between."""
     if request is None:
         return is_inferred or (new is None and _goes_without_request(version.resource))
     if request.verb == "update" and request.expected and not is_inferred:
@@ -323,4 +343,8 @@ def _is_explained(version: Changed, request: facts.Request | None, old: Object, 
         return version.node_and_phase in (None, (node_of(old), at(old, "status", "phase") or ""))
     steps: int = new["metadata"].get("generation", 0) - old["metadata"].get("generation", 0)
     is_same = is_deleted(old) == is_deleted(new) and (version.node_and_phase is None or node_of(old) == node_of(new))
-    return is_same and steps <= is_inferred + (request.subresource != "status")
+    # The request may raise the generation by one unless it writes the status, and so may an inferred write before it.
+    allowed_steps = 0 if request.subresource == "status" else 1
+    if is_inferred:
+        allowed_steps += 1
+    return is_same and steps <= allowed_steps

@@ -1,1 +1,10 @@
-"""What has happened to the leaders of a control plane, on one time axis and in sentences (docs/after-a-failover.md)."""
+"""Builds the timeline of an incident: who was leader when, and what went wrong (docs/after-a-failover.md).
+
+After a failover, an administrator has separate logs of etcd, of the components and of the API servers. These modules put their
+events on one time axis with a lane for each process, for `kubeproof check` and `report` to show. They explain, and decide no
+verdict.
+
+timeline.py has the data structure. The `draw_` functions of the other modules add to it: terms.py the leaders of Raft,
+leases.py the holders of Leases, campaigns.py the failed elections, and faults.py crashes and other causes. repeats.py and
+wording.py help with the sentences.
+"""

@@ -1,4 +1,9 @@
-"""Elections that fail: members of Raft that campaign again and again, and candidates that cannot acquire their Lease."""
+"""Adds failed elections to the incident timeline: Raft members that keep campaigning, and candidates that cannot get a Lease.
+
+During an outage, a process logs the same attempt hundreds of times. This module groups the attempts of one outage into a "run",
+and draws it as one band with one sentence, such as "etcd-1 campaigns 40 times in 62.0 s and is still without a leader".
+ordinary.py calls it with the parsed logs of the components.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,7 @@ PAUSE_S = 600.0
 
 
 def draw_campaigns(cluster: Cluster, timeline: Timeline) -> None:
-    """Tell of each member's campaigns that have failed. A single one is a split vote, or the end of a log."""
+    """Draw each member's repeatedly failing campaigns. A single failure is only a split vote, or the end of a log."""
     won = {witness.term for witness in witnesses(cluster)}
     for member, processes in cluster.members.items():
         name = cluster.name(member)
@@ -36,7 +41,9 @@ def draw_campaigns(cluster: Cluster, timeline: Timeline) -> None:
 
 
 def _draw_jumps(name: str, entries: Iterable[Entry], won: Collection[int], timeline: Timeline) -> None:
-    """A peer whose campaigns fail is many terms ahead, and its requests make a member of etcd follow it there."""
+    """Mark where a member jumps to a term without a leader. A peer whose campaigns fail gets far ahead, and pulls others
+    along.
+    """
     for earlier, later in pairwise(entry for entry in entries if entry.term):
         is_jump = (later.term or 0) > (earlier.term or 0) + 1
         if is_jump and (later.kind, later.other) == (Kind.ROLE, "follower") and later.term not in won:
@@ -58,18 +65,22 @@ def _find_campaigns(entries: Iterable[Entry], won: Collection[int]) -> Iterator[
 
 
 def _has_leader(entry: Entry, first: Entry, won: Collection[int]) -> bool:
-    """etcd also becomes a follower when its pre-vote is rejected, but it stays in its term then."""
+    """Whether a line shows that the campaigns since `first` have ended with a leader.
+
+    etcd also becomes a follower when its pre-vote is rejected, but it stays in its term then.
+    """
     if entry.kind is Kind.ROLE:
         return entry.other == "leader" or (entry.term in won and (entry.term or 0) > (first.term or 0))
     return entry.kind in (Kind.KNOWS, Kind.WINS, Kind.ENTERS)
 
 
 def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Timeline, *, is_overtaken: bool) -> None:
-    """A campaign that `is_overtaken` by a later term has failed."""
+    """Draw one run of campaigns, unless it is a normal election. One that `is_overtaken` by a later term has failed."""
     # A campaign has several lines, each at most once, and an excerpt may have only some of them.
     count = max(Counter((entry.kind, entry.other) for entry in run).values())
     has_failed = is_overtaken or any(entry.hint == FAILED for entry in run)
-    if count < (3 if end else 2) and not (has_failed and end is None):
+    notable_count = 3 if end else 2
+    if count < notable_count and not (has_failed and end is None):
         return
     first = run[0]
     last = end if end is not None and end.time - run[-1].time < PAUSE_S else run[-1]
@@ -81,7 +92,7 @@ def _draw_run(name: str, run: Sequence[Entry], end: Entry | None, timeline: Time
 
 
 def draw_lease_errors(logs: Iterable[Log], beliefs: Mapping[str, Sequence[Belief]], timeline: Timeline) -> None:
-    """Tell of the requests for a Lease that have failed, apart for the times in which the process holds it."""
+    """Draw the failed requests for Leases, separately for the periods in which the process does and does not hold the Lease."""
     for log in logs:
         errors: dict[tuple[str, int, bool], list[Entry]] = defaultdict(list)
         latest: dict[str, Entry] = {}
@@ -94,8 +105,8 @@ def draw_lease_errors(logs: Iterable[Log], beliefs: Mapping[str, Sequence[Belief
             if entry.kind is Kind.LEASE_ERROR:
                 since = latest.get(lease)
                 errors[lease, since.line if since else 0, _is_held(since)].append(entry)
-        for (lease, _, is_held), same in errors.items():
-            for run in split_runs(same, PAUSE_S):
+        for (lease, _, is_held), group in errors.items():
+            for run in split_runs(group, PAUSE_S):
                 _draw_errors(log.name, lease, run, beliefs.get(lease, ()), timeline, is_held=is_held)
 
 
@@ -110,7 +121,7 @@ def _draw_errors(
     last = run[-1]
     what = f"Lease {short_lease(lease)}" if lease else "its Lease"
     # The log may start while the process is leader, which only its later failure to renew tells.
-    is_held |= any(each.first.log is first.log and each.first.time <= first.time <= each.last.time for each in beliefs)
+    is_held |= any(belief.first.log is first.log and belief.first.time <= first.time <= belief.last.time for belief in beliefs)
     if is_held or len(run) < 3:
         repeats = f" ({describe_repeats(run)})" if len(run) > 1 else ""
         timeline.add(name, mark_of(first, Weight.HINT, f"{name} cannot read or update {what}{repeats}"))

@@ -1,4 +1,8 @@
-"""What processes have logged about the cause of an incident: panics, fatal errors, damaged files and hints."""
+"""Adds the likely causes of an incident to its timeline: panics, fatal errors, damaged files and warnings in components' logs.
+
+ordinary.py calls it with the parsed logs. To keep the story short, a crash loop gets one sentence with a count, and a panic
+that is printed twice counts once. What a temporary etcd on a copy of the data logs is labelled as such, or omitted.
+"""
 
 from __future__ import annotations
 
@@ -34,13 +38,13 @@ def draw_faults(logs: Iterable[Log], names: Mapping[Entry, str], wrong: Collecti
             elif entry.kind is Kind.HINT and entry not in temporary:
                 timeline.add(name, mark_of(entry, Weight.HINT, f"{name} {_describe_hint(entry)}"))
             previous = entry
-        for (name, what), same in failures.items():
-            for run in split_runs(same, CRASH_LOOP_S):
+        for (name, what), repeats in failures.items():
+            for run in split_runs(repeats, CRASH_LOOP_S):
                 _draw_failures(name, what, run, wrong, timeline)
 
 
 def _is_echo(entry: Entry, previous: Entry | None) -> bool:
-    """Go prints a panic again after the logger has."""
+    """Whether a line only repeats the previous failure. Go prints a panic again after the logger has."""
     if previous is None or entry.kind is Kind.EXITS or entry.time - previous.time >= AT_ONCE_S:
         return False
     return previous.kind in _FAILURES and previous.hint == entry.hint

@@ -1,4 +1,9 @@
-"""The lanes of the components that compete for Leases, from their own logs and from audit logs."""
+"""Adds leader election by Leases to the incident timeline: each holder, the gaps between holders, and stale leaders.
+
+There are two sources. A component's own log shows when it believed that it held the Lease (a `Belief`). An audit log shows who
+really held it (a `Tenure`), and what a former leader still wrote afterwards (`Unfenced`). ordinary.py draws the first, and
+verdicts.py the others.
+"""
 
 from __future__ import annotations
 
@@ -23,14 +28,16 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
     If the Lease `is_audited`, the audit log tells better who has acquired it.
     """
     lease = short_lease(beliefs[0].lease)
-    late = dict(overlaps(beliefs))
+    overlapping = dict(overlaps(beliefs))
     for index, belief in enumerate(beliefs):
         name = belief.name
         first = belief.first
         last = belief.last
         previous = beliefs[index - 1] if index else None
-        next_ = beliefs[index + 1] if index + 1 < len(beliefs) else None
-        what = f"{name} acquires Lease {lease}" + (f" from {previous.name}" if previous and previous.name != name else "")
+        following = beliefs[index + 1] if index + 1 < len(beliefs) else None
+        what = f"{name} acquires Lease {lease}"
+        if previous and previous.name != name:
+            what += f" from {previous.name}"
         if previous is not None and previous.is_given_up and previous.last.time < first.time:
             gap = f"at least {lasting(first.time - previous.last.time)} without a leader"
             what += f", after {gap}"
@@ -43,11 +50,19 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
         if first.kind is Kind.ACQUIRES:
             timeline.add(name, mark_of(first, Weight.DRAWN if is_audited else Weight.LEADER, what))
         # A holder that has logged no end has held the Lease until its successor acquired it, at most.
-        ends = [each.time for each in (belief.restart, next_ and next_.first, last if belief.is_given_up else None) if each]
+        ends = []
+        if belief.restart:
+            ends.append(belief.restart.time)
+        if following:
+            ends.append(following.first.time)
+        if belief.is_given_up:
+            ends.append(last.time)
         end = min(ends, default=inf)
-        label = f"Lease {lease}" + " (at most)" * (not belief.is_given_up and bool(ends))
+        label = f"Lease {lease}"
+        if ends and not belief.is_given_up:
+            label += " (at most)"
         timeline.add(name, Band(first.time, end, "leader", label, (first.log.path, first.line)))
-        if successor := late.get(belief):
+        if successor := overlapping.get(belief):
             timeline.add(name, Band(end, last.time, "former", f"stale leader of Lease {lease}", (last.log.path, last.line)))
             after = f"{lasting(last.time - successor.first.time)} after {successor.name} has acquired it"
             what = f"{name} does not give up Lease {lease} until {after}: it was paused or stalled"
@@ -62,7 +77,7 @@ def draw_beliefs(beliefs: Sequence[Belief], timeline: Timeline, wrong: Collectio
 def draw_tenures(tenures: Sequence[Tenure], timeline: Timeline, place: Callable[[int], Place]) -> None:
     """Add the holders of one Lease, each from its first renewal to its last."""
     lease = short_lease(tenures[0].lease)
-    for previous, tenure in pairwise([None, *[each for each in tenures if each.holder]]):
+    for previous, tenure in pairwise([None, *[period for period in tenures if period.holder]]):
         assert tenure is not None
         name = _lane(tenure.holder, lease)
         first = tenure.first
@@ -80,14 +95,15 @@ def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timel
     lease = short_lease(unfenced.lease)
     lines = sorted(unfenced.writes)
     name = _lane(unfenced.identity, lease) if _UUID.search(unfenced.identity) else unfenced.process
-    began = [each.first.time for each in tenures if each.holder == unfenced.holder and each.first.time <= lines[0].time]
+    acquired = [
+        tenure.first.time for tenure in tenures if tenure.holder == unfenced.holder and tenure.first.time <= lines[0].time
+    ]
     holder = _host(unfenced.holder)
-    when = (
-        f", {lasting(lines[0].time - max(began))} after {holder} has acquired Lease {lease}"
-        if began
-        else f" without Lease {lease}"
-    )
-    count = f" ({unfenced.count:,} such writes)" * (unfenced.count > 1)
+    if acquired:
+        when = f", {lasting(lines[0].time - max(acquired))} after {holder} has acquired Lease {lease}"
+    else:
+        when = f" without Lease {lease}"
+    count = f" ({unfenced.count:,} such writes)" if unfenced.count > 1 else ""
     for line in lines:
         is_first = line is lines[0]
         what = f"{name} {unfenced.writes[line]}" + (when + count if is_first else f" without Lease {lease}")
@@ -95,7 +111,7 @@ def draw_unfenced(unfenced: Unfenced, tenures: Sequence[Tenure], timeline: Timel
 
 
 def _host(holder: str) -> str:
-    """Components call themselves HOST_UUID, with a new uuid at each start."""
+    """Return the host in a holderIdentity. Components call themselves HOST_UUID, with a new UUID at each start."""
     return _UUID.sub("", holder)
 
 

@@ -1,4 +1,8 @@
-"""Lines that are repeated, and get one sentence together."""
+"""Groups repeated log lines, so that the incident timeline says "40 times in 62.0 s" instead of listing each.
+
+A "run" is a series of such lines without a long pause. campaigns.py uses it for failing elections, and faults.py for crash
+loops.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The lanes of a Raft cluster: its leaders, the gaps between them, and the starts and shutdowns of its members."""
+"""Adds a Raft cluster, such as etcd, to the incident timeline: the leader of each term, the gaps between them, and restarts.
+
+ordinary.py calls it with the members' parsed logs. A `Witness` is a line that names the leader of a term. The end of a term
+must often be inferred, since a killed leader logs nothing: then it is when the peers lose their connection to it. A leader that
+steps down long after its successor's election is drawn as stale.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +24,7 @@ ELECTION_S = 30.0
 """A connection that broke longer before an election is not its cause."""
 
 Entries = Sequence[tuple[str, Entry]]
+"""Log entries, each with the id of its member."""
 
 
 def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
@@ -29,19 +35,21 @@ def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
     elected: dict[tuple[int, str], Witness] = {}
     for witness in witnesses(cluster):
         elected.setdefault((witness.term, witness.leader), witness)
-    places = {entry: index for index, (_, entry) in enumerate(entries)}
+    positions = {entry: index for index, (_, entry) in enumerate(entries)}
     previous = cut_off = None
-    for witness, next_ in zip_longest(elected.values(), [*elected.values()][1:]):
-        _draw_election(cluster, previous, cut_off, witness, entries[: places[witness.entry]], timeline)
-        cut_off = _draw_term(cluster, witness, next_, entries[places[witness.entry] :], timeline)
+    for witness, following in zip_longest(elected.values(), [*elected.values()][1:]):
+        _draw_election(cluster, previous, cut_off, witness, entries[: positions[witness.entry]], timeline)
+        cut_off = _draw_term(cluster, witness, following, entries[positions[witness.entry] :], timeline)
         previous = witness
-    ends = [places[witness.entry] for witness in elected.values()]
-    _draw_losses(cluster, entries[: min(ends, default=0)], timeline)
-    _draw_losses(cluster, entries[max(ends, default=0) :], timeline)
+    election_positions = [positions[witness.entry] for witness in elected.values()]
+    _draw_losses(cluster, entries[: min(election_positions, default=0)], timeline)
+    _draw_losses(cluster, entries[max(election_positions, default=0) :], timeline)
 
 
 def _draw_losses(cluster: Cluster, entries: Entries, timeline: Timeline) -> None:
-    """Tell who loses its leader before the first election or after the last. Between two, the gap tells that."""
+    """Mark the members that lose their leader. This is for before the first election and after the last, where no gap is
+    drawn.
+    """
     for member, entry in entries:
         if entry.kind is Kind.LOSES and entry.other != member:
             name = cluster.name(member)
@@ -65,7 +73,7 @@ def _draw_member(cluster: Cluster, member: str, timeline: Timeline) -> None:
                 timeline.add(name, mark_of(entry, Weight.FAULT, f"{name} steps down: it cannot reach a quorum"))
             elif entry.kind is Kind.UNREACHABLE:
                 timeline.add(name, mark_of(entry, Weight.DRAWN, f"{name} loses its connection to {cluster.name(entry.other)}"))
-        has_stopped = any(each.kind is Kind.STOPS for each in process.entries)
+        has_stopped = any(line.kind is Kind.STOPS for line in process.entries)
 
 
 def _draw_election(
@@ -73,7 +81,9 @@ def _draw_election(
 ) -> None:
     name = cluster.name(witness.leader)
     what = f"{cluster.name(witness.leader)} becomes leader of term {witness.term}"
-    lost = cut_off or (_last_loss(previous, witness, before) if previous is not None else None)
+    lost = cut_off
+    if lost is None and previous is not None:
+        lost = _last_loss(previous, witness, before)
     if previous is not None and previous.leader != witness.leader:
         what += f" instead of {cluster.name(previous.leader)}"
     if lost is not None and (seconds := witness.entry.time - lost.time) >= 0.005:
@@ -84,7 +94,7 @@ def _draw_election(
 
 
 def _last_loss(previous: Witness, witness: Witness, before: Entries) -> Entry | None:
-    """The line from which on no member of these logs had a leader. The outage has begun earlier, when the leader failed."""
+    """Return the line from which on no member in these logs had a leader. The outage started earlier, when the leader failed."""
     losses: dict[str, Entry] = {}
     for member, entry in reversed(before):
         if entry.time < previous.entry.time:
@@ -93,30 +103,36 @@ def _last_loss(previous: Witness, witness: Witness, before: Entries) -> Entry | 
             losses.setdefault(member, entry)
         elif (entry.kind, entry.other) == (Kind.ENTERS, "candidate"):
             losses[member] = entry
-    is_telling = witness.leader in losses or previous.leader in losses or len(losses) == len({each for each, _ in before}) - 2 > 0
-    return max(losses.values(), key=lambda each: each.time) if is_telling else None
+    # The losses prove a gap if they include the old or the new leader, or else all other members.
+    other_members = len({member for member, _ in before}) - 2
+    proves_gap = witness.leader in losses or previous.leader in losses or len(losses) == other_members > 0
+    return max(losses.values(), key=lambda loss: loss.time) if proves_gap else None
 
 
-def _draw_term(cluster: Cluster, witness: Witness, next_: Witness | None, after: Entries, timeline: Timeline) -> Entry | None:
-    """Returns the line from which on its leader was unreachable, if the term has ended so."""
+def _draw_term(cluster: Cluster, witness: Witness, following: Witness | None, after: Entries, timeline: Timeline) -> Entry | None:
+    """Draw one leader's term. If it has ended because the leader became unreachable, return the line that shows this."""
     name = cluster.name(witness.leader)
-    begin = witness.entry.time
+    start = witness.entry.time
     place = (witness.entry.log.path, witness.entry.line)
-    own = next((entry for member, entry in after if member == witness.leader and _ends_term(entry, witness)), None)
-    end = min(own.time if own else inf, next_.entry.time if next_ else inf)
+    own_end = next((entry for member, entry in after if member == witness.leader and _ends_term(entry, witness)), None)
+    end = min(own_end.time if own_end else inf, following.entry.time if following else inf)
     cut_off = None
-    if next_ is not None and (own is None or own.kind is Kind.START):
+    if following is not None and (own_end is None or own_end.kind is Kind.START):
         # A leader that was killed logs nothing, but its peers notice the broken connections. Earlier ones were opened again.
         noticed = [entry for _, entry in after if (entry.kind, entry.other) == (Kind.UNREACHABLE, witness.leader)]
-        if noticed := [each for each in noticed if max(begin, end - ELECTION_S) < each.time < end]:
-            cut_off = next(each for each in noticed if noticed[-1].time - each.time <= AT_ONCE_S)
+        if noticed := [line for line in noticed if max(start, end - ELECTION_S) < line.time < end]:
+            cut_off = next(line for line in noticed if noticed[-1].time - line.time <= AT_ONCE_S)
             end = cut_off.time
             timeline.add(name, mark_of(cut_off, Weight.FAULT, f"{name}, the leader, becomes unreachable"))
-    elif next_ is not None and own is not None and own.time - next_.entry.time > LATE_S:
-        late = f"{lasting(own.time - next_.entry.time)} after {cluster.name(next_.leader)} was elected"
-        timeline.add(name, Band(end, own.time, "former", f"stale leader of term {witness.term}", (own.log.path, own.line)))
-        timeline.add(name, mark_of(own, Weight.LEADER, f"{name} does not step down until {late}: it was paused or partitioned"))
-    timeline.add(name, Band(begin, end, "leader", f"term {witness.term}", place))
+    elif following is not None and own_end is not None and own_end.time - following.entry.time > LATE_S:
+        delay = f"{lasting(own_end.time - following.entry.time)} after {cluster.name(following.leader)} was elected"
+        timeline.add(
+            name, Band(end, own_end.time, "former", f"stale leader of term {witness.term}", (own_end.log.path, own_end.line))
+        )
+        timeline.add(
+            name, mark_of(own_end, Weight.LEADER, f"{name} does not step down until {delay}: it was paused or partitioned")
+        )
+    timeline.add(name, Band(start, end, "leader", f"term {witness.term}", place))
     return cut_off
 
 

@@ -1,13 +1,17 @@
-"""How the sentences of an incident name durations and Leases."""
+"""Formats durations and the names of Leases for the sentences of the incident timeline, so that all lanes word them alike."""
 
 from __future__ import annotations
 
 
 def short_lease(lease: str) -> str:
-    """A Lease in a sentence."""
+    """Return a Lease's name without the usual namespace, kube-system."""
     return lease.removeprefix("kube-system/")
 
 
 def lasting(seconds: float) -> str:
-    """A duration in a sentence."""
-    return f"{seconds:.2f} s" if seconds < 1 else f"{seconds:.1f} s" if seconds < 600 else f"{seconds / 60:,.0f} min"
+    """Format a duration with a precision that suits its size, such as "0.25 s", "12.5 s" or "15 min"."""
+    if seconds < 1:
+        return f"{seconds:.2f} s"
+    if seconds < 600:
+        return f"{seconds:.1f} s"
+    return f"{seconds / 60:,.0f} min"

@@ -1,4 +1,12 @@
-"""Reads audit logs: audit.k8s.io/v1 Events, one in a line (https://kubernetes.io/docs/tasks/debug/debug-cluster/audit/)."""
+"""Turns the events of a Kubernetes audit log into facts (https://kubernetes.io/docs/tasks/debug/debug-cluster/audit/).
+
+Each line is an audit.k8s.io/v1 Event. Only completed requests for stored objects matter. A response with an object becomes a
+`Sighting` of that version, a list becomes a `Listing`, and a response without a resourceVersion (an error, a binding, or a body
+that the audit policy omits) becomes an `Outcome`. On the way, the reader notes who takes part in leader elections, and compares
+each write with its response.
+
+sources.py calls `AuditReader` for each line, so this is the hot path of the log checker: it decodes as little as it can.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +58,7 @@ IRRELEVANT = re.compile(
     rb'\{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","auditID":"[^"]*","stage":"[^"]*","requestURI":"'
     rb'(?:[^"]*","verb":"(?:watch|list)"|/(?:api/v1|apis/events.k8s.io/v1)/namespaces/[^/"]*/events[/?"])'
 )
-"""How Kubernetes begins the many events that say nothing about any version. Not to decode them saves time."""
+"""Matches the start of the many events that say nothing about any version, so that they need not be decoded."""
 VERBS = frozenset({"get", "list", "create", "update", "patch", "delete", "deletecollection"})
 NOT_STORED = frozenset({"authentication.k8s.io", "authorization.k8s.io"})
 GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
@@ -58,7 +66,7 @@ GRACEFUL = frozenset({"pods", "customresourcedefinitions"})
 COMPARED_SUBRESOURCES = frozenset({"", "status", "scale"})
 """Others write only some fields of what they are sent."""
 READS = 200
-"""The responses to the last gets of so many objects are kept."""
+"""The decoded responses to the latest gets of this many objects are cached."""
 DEFAULT_POLICIES = {"jobs": "Orphan", "replicationcontrollers": "Orphan"}
 
 
@@ -128,7 +136,7 @@ class AuditReader:
         self._reads: dict[str, tuple[bytes, Document]] = {}
 
     def facts(self, place: int, event: AuditEvent) -> Sequence[Fact]:
-        """The facts in a line."""
+        """Return the facts in one audit event."""
         reference = event.object_ref
         status = event.response_status
         verb = event.verb
@@ -138,6 +146,7 @@ class AuditReader:
             return ()
         if event.request_received_timestamp is None or event.stage_timestamp is None:
             raise facts.Malformed(place, "expected requestReceivedTimestamp and stageTimestamp")
+
         ended = event.stage_timestamp.timestamp()
         servers = self.servers
         servers.pass_time(ended)
@@ -155,6 +164,7 @@ class AuditReader:
         is_election = resource == "leases" and reference.namespace != NODE_LEASES
         if is_election and verb == "get":
             self._note_lease(event, reference, request)
+
         if not 200 <= status.code < 300:
             return _failed(event, reference, status, request, resource)
         may_be_heartbeat = resource == "leases" and not is_election and verb == "update" and status.code == 200
@@ -169,6 +179,8 @@ class AuditReader:
             return _get(event, reference, request, resource, response, content)
         if verb == "list":
             return _list(event, reference, request, resource, response)
+
+        # The request is an accepted write. The body of a plain create is an object, like that of an update.
         is_plain = verb == "create" and not reference.subresource and resource != "bindings"
         body = body_of(event.request_object, "update" if is_plain else verb)
         if body.dry_run or ("dryRun=" in event.uri and is_dry_run(event.uri)):
@@ -187,7 +199,7 @@ class AuditReader:
         return found
 
     def _decode_read(self, event: AuditEvent, place: int) -> tuple[bytes, Document]:
-        """Kubelets and standbys get the same version again and again."""
+        """Decode the response to a get, with a cache: kubelets and standbys get the same version again and again."""
         known = self._reads.get(event.uri)
         if known is None or Raw(known[0]) != event.response_object:
             if len(self._reads) > READS:
@@ -196,6 +208,7 @@ class AuditReader:
         return known
 
     def _note_renewal(self, event: AuditEvent, reference: _Reference, request: Request, content: bytes, name: str) -> None:
+        """Record a write to the Lease of an election: who claims to hold it, and when it was renewed."""
         if request.at:
             spec = decode_lease(content).spec
             is_counted = spec.lease_transitions is not None and request.verb != "patch"
@@ -225,12 +238,12 @@ def _heartbeat(event: AuditEvent, reference: _Reference, request: Request) -> Si
 
 
 def _is_elector(event: AuditEvent) -> bool:
-    """client-go's and controller-runtime's electors say so in their user agent."""
+    """Whether a request is from the elector of client-go or controller-runtime, which say so in their user agent."""
     return "leader-election" in event.user_agent
 
 
 def _named(reference: _Reference, resource: str) -> str:
-    """The namespace of a Namespace is its own name in audit events."""
+    """Return NAMESPACE/NAME. Audit events give a Namespace its own name as its namespace, which is dropped."""
     return f"{'' if resource == 'namespaces' else reference.namespace}/{reference.name}"
 
 
@@ -265,7 +278,8 @@ def _failed(event: AuditEvent, reference: _Reference, status: _Status, request: 
 
 
 def _note_preconditions(request: Request, reference: _Reference, body: Body) -> None:
-    request.expected, request.expected_uid = version_of(body.version), body.uid
+    request.expected = version_of(body.version)
+    request.expected_uid = body.uid
     if request.verb == "update" and reference.resource_version != body.version:
         # The reference repeats the metadata that was sent, at every level of the policy.
         request.expected = min(filter(None, (request.expected, version_of(reference.resource_version))), default=0)
@@ -286,7 +300,7 @@ def _sighting(source: str, change: int, request: Request, resource: str, respons
 
 
 def _with_requested(sighting: Sighting, reference: _Reference) -> Sequence[Sighting]:
-    """A response with another object than the requested one gives one version to both."""
+    """Return a sighting, and if it is of another object than the requested one, a second that gives that the same version."""
     if sighting.name == f"{reference.namespace}/{reference.name}" or not reference.name:
         return (sighting,)
     if (name := _named(reference, sighting.resource)) == sighting.name:
@@ -305,10 +319,13 @@ def _get(
     if response.kind == "Table":
         sighting.name = _named(reference, resource)
         sighting.content = b""
-        for row in read_rows(response, resource, request.place)[0][:1]:
-            sighting = msgspec.structs.replace(row, source=facts.GET, request=request)
+        rows, _ = read_rows(response, resource, request.place)
+        if rows:
+            sighting = msgspec.structs.replace(rows[0], source=facts.GET, request=request)
     if "resourceVersion=" in event.uri and (wanted := options_of(event.uri).get("resourceVersion")):
-        sighting.request, sighting.until = None, version_of(wanted)
+        # Such a read may be stale. It proves only that the version was the latest at the requested revision.
+        sighting.request = None
+        sighting.until = version_of(wanted)
     return _with_requested(sighting, reference)
 
 
@@ -333,7 +350,7 @@ def _list(event: AuditEvent, reference: _Reference, request: Request, resource: 
 
 
 def _collection(event: AuditEvent, request: Request, resource: str, response: Document, body: Body) -> Sequence[Fact]:
-    """The response has the objects as they were before their deletion."""
+    """Return the facts of a deletecollection, whose response has the objects as they were before their deletion."""
     items = items_in(response.items, resource, request.place, form_of(response))
     policy = body.propagation or options_of(event.uri).get("propagationPolicy") or DEFAULT_POLICIES.get(resource, "Background")
     found: list[Fact] = [*items]
@@ -348,10 +365,15 @@ def _collection(event: AuditEvent, request: Request, resource: str, response: Do
 def _dry_run(
     event: AuditEvent, reference: _Reference, request: Request, resource: str, response: Document, body: Body
 ) -> Outcome:
-    """A dry run must change as little as a rejected write. That of a creation returns a uid which no object ever has."""
-    request.at, metadata = 0, response.metadata
-    is_creation = request.verb == "create" and not reference.subresource and bool(metadata.name)
-    name, uid = (f"{metadata.namespace}/{metadata.name}", metadata.uid) if is_creation else (_named(reference, resource), "")
+    """Return a dry run as a rejected write, since it must change as little. That of a create has a UID which no object gets."""
+    request.at = 0
+    metadata = response.metadata
+    if request.verb == "create" and not reference.subresource and metadata.name:
+        name = f"{metadata.namespace}/{metadata.name}"
+        uid = metadata.uid
+    else:
+        name = _named(reference, resource)
+        uid = ""
     sent = bytes(event.request_object)
     return Outcome(request.ended, request, facts.REJECTED, resource, name, uid, body.target, reference.subresource, sent)
 
@@ -359,13 +381,20 @@ def _dry_run(
 def _write(
     reference: _Reference, request: Request, resource: str, response: Document, content: bytes, body: Body, code: int
 ) -> Sequence[Fact]:
+    """Return the facts of an accepted write: a Sighting if its response has a stored version, and otherwise an Outcome."""
     verb = request.verb
     metadata = response.metadata
     if verb == "create" and (reference.subresource or resource == "bindings"):
-        result = facts.BOUND if body.target else facts.DELETING if body.is_eviction else facts.ACCEPTED
+        if body.target:
+            result = facts.BOUND
+        elif body.is_eviction:
+            result = facts.DELETING
+        else:
+            result = facts.ACCEPTED
         name = f"{reference.namespace}/{reference.name}"
         uid = body.uid or reference.uid
-        request.at, request.expected = 0, version_of(body.version)
+        request.at = 0
+        request.expected = version_of(body.version)
         return (Outcome(request.ended, request, result, "pods", name, uid, body.target, reference.subresource or "binding"),)
     if verb == "create" or (code == 201 and request.at):
         change = facts.ADDED
@@ -380,6 +409,7 @@ def _write(
             request.at = 0
             return (Outcome(request.ended, request, facts.REMOVED, resource, _named(reference, resource), metadata.uid),)
         else:
+            # A write has certainly changed something only if it has sent one resourceVersion, and got another.
             request.is_new = 0 != request.expected != request.at
             change = facts.MODIFIED if request.is_new else facts.PRESENT
     if not request.at:
@@ -394,7 +424,7 @@ def _write(
 
 
 def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> None:
-    """Note what a response lacks of the body of its write. Without a response, keep the body for the history to tell."""
+    """Note a sent value that the response lacks. Where that is not decided here, keep the body for the rules to compare later."""
     if type(fact) is Sighting and fact.request and response.kind != "Table":
         fact.loss = ()
         if event.verb != "patch" or fact.request.subresource != "status":  # kubelets' patches are many and large
@@ -412,6 +442,7 @@ def _compare(event: AuditEvent, fact: Fact, body: Body, response: Document) -> N
 
 
 def _change_by_deletion(response: Document) -> int:
+    """Return whether the response to a deletion shows a removed object, one that is only marked, or possibly either."""
     metadata = response.metadata
     if metadata.deletion_timestamp is None:
         return facts.DELETED

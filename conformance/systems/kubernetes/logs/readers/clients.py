@@ -1,4 +1,9 @@
-"""Reads logs of clients: requests to the API with the times of call and return."""
+"""Turns the request log of a client, such as a load generator, into facts (facts/facts.py).
+
+Each line is a JSON object with a request to the API, the times of call and return, and the status and resourceVersion of the
+response (docs/checking-kubernetes.md). Such a log has no objects. But all its times come from one clock, so it proves the
+real-time order of requests, even across API servers.
+"""
 
 from __future__ import annotations
 
@@ -61,12 +66,12 @@ class ClientReader:
         self._clock = context.clocks.add(is_one=True)
 
     def facts(self, place: int, line: ClientLine) -> Sequence[Fact]:
-        """The facts in a line."""
+        """Return the facts in one line."""
         verb = VERBS.get(line.method)
         options = options_of(line.path)
         target = target_of(line.path.partition("?")[0])
         resource = target.resource
-        short = target.name or (line.name if verb == "create" else "")
+        object_name = target.name or (line.name if verb == "create" else "")
         if verb is None or resource in ("", EVENTS) or target.subresource not in STORED_SUBRESOURCES:
             return ()
         if "watch" in options or is_dry_run(line.path):
@@ -77,12 +82,13 @@ class ClientReader:
         began, ended = sorted((line.t0.timestamp(), line.t1.timestamp()))  # the clock may have been set back
         request = Request(at, place, began, ended, self._clock, verb, facts.NO_ACTOR, expected, wanted.uid or "")
         is_success = 200 <= (line.code or 0) < 300
-        name = f"{target.namespace}/{short}"
-        if not short:
+        name = f"{target.namespace}/{object_name}"
+        if not object_name:
             if not (is_success and at and verb == "get"):
                 return ()
             listing = listing_of(request, resource, target.namespace, options)
-            listing.count = line.items if type(line.items) is int and not options.keys() & {"limit", "continue"} else None
+            if type(line.items) is int and not options.keys() & {"limit", "continue"}:
+                listing.count = line.items
             return (listing,)
         if is_success and at:
             return (_sighting(request, line, resource, name, options),)
@@ -90,7 +96,7 @@ class ClientReader:
         result = {"get": facts.FOUND, "delete": facts.DELETING}.get(verb, facts.ACCEPTED)
         if not is_success:
             posted = "post" if target.subresource and verb == "create" else verb
-            result = failure(posted, line.code or 0, line.reason or "", line.message or "", short)
+            result = failure(posted, line.code or 0, line.reason or "", line.message or "", object_name)
         if verb == "get" and (result not in (facts.FOUND, facts.NOT_FOUND) or "resourceVersion" in options):
             return ()
         return (Outcome(request.ended, request, result, resource, name, line.uid or "", subresource=target.subresource),)
@@ -101,7 +107,9 @@ def _sighting(request: Request, line: ClientLine, resource: str, name: str, opti
     if request.verb == "get":
         sighting.source = facts.GET
         if "resourceVersion" in options:
-            sighting.request, sighting.until = None, version_of(options["resourceVersion"])
+            # Such a read may be stale. It proves only that the version was the latest at the requested revision.
+            sighting.request = None
+            sighting.until = version_of(options["resourceVersion"])
     elif request.verb == "delete":
         sighting.change = facts.LEFT
     elif request.verb == "create" or line.code == 201:
@@ -115,9 +123,14 @@ def _sighting(request: Request, line: ClientLine, resource: str, name: str, opti
 
 
 def target_of(path: str) -> Target:
-    """Read /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE."""
+    """Parse a path such as /apis/GROUP/VERSION/namespaces/NAMESPACE/RESOURCE/NAME/SUBRESOURCE."""
     parts = path.strip("/").split("/")
-    group, parts = ("", parts[2:]) if parts[0] == "api" else ("".join(parts[1:2]), parts[3:])
+    if parts[0] == "api":
+        group = ""
+        parts = parts[2:]
+    else:
+        group = "".join(parts[1:2])
+        parts = parts[3:]
     namespace = ""
     if len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in ("status", "finalize"):
         namespace = parts[1]
