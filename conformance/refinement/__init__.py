@@ -1,1 +1,13 @@
-"""Refinement: checks that every local step of an exploration is a step of a specification that is proven for any size."""
+"""Checks that the explored implementation refines a specification: each of its steps is one that the specification allows.
+
+The specifications in models/ are proven for any size, but are not the code that runs. A *refinement mapping* translates the
+states and steps of an explored model into their terms. Each step must then be a sequence of the specification's actions, or a
+*stutter*, which changes nothing that it mentions. So the proven invariants apply to the code, within the explored bounds.
+
+- maps.py defines mappings, which each system supplies. checking.py applies one to an exploration.
+- judge.py checks one step of one component, and locality.py justifies looking at that component alone. scope.py and once.py
+  serve its caches.
+- whole.py handles mappings of whole global states.
+- goals.py and mapped_graph.py check the liveness theorems, which refinement does not carry over.
+- inductive.py cross-checks the invariants of a proof on reachable states.
+"""

@@ -1,11 +1,12 @@
-"""Checks the goals of a specification's liveness theorems on the fair runs of a model that refines it.
+"""Checks the liveness theorems of a specification on the state graph of the implementation.
 
-A refinement of steps carries only safety over: a controller that does nothing refines every specification. So the conclusion of
-each theorem is checked again, on the states that the refinement mapping gives, and under the model's own fairness: every move
-that stays enabled is taken, unless it is a fault. A run counts if it meets the theorem's assumptions in the end.
+Refinement carries only safety over: a controller that does nothing refines every specification. So the goal of each theorem is
+checked again, on the states that the refinement mapping gives, and under the model's own fairness: every move that stays
+enabled is taken, unless it is a fault. A run counts only if it eventually becomes *calm*: its faults stop, and the theorem's
+assumptions hold.
 
-A mapping may leave parts of a state unknown, and bounds may cut a run short. So there are two searches: `holds` needs that no run
-can possibly miss the goal, and `violated` that one certainly does.
+A mapping may leave parts of a state unknown, and bounds may cut a run short. So there are two searches for a fair run
+(explore/fair_graph.py): `holds` requires that no run can possibly miss the goal, and `violated` that one certainly does.
 """
 
 from __future__ import annotations
@@ -93,19 +94,21 @@ def _check_theorem(theorem: Theorem, model: Model, mapped: Mapped, limits: Limit
         if outcome.lasso is not None:
             return outcome
         outcomes.add(outcome)
+    # An open outcome takes precedence, then one that holds (whose reason is empty), then a vacuous one.
     return min(outcomes, key=lambda outcome: (not outcome.is_open, outcome.unchecked), default=Outcome(unchecked=VACUOUS))
 
 
 def _is_assumed_of_variables(theorem: Theorem) -> bool:
-    return any(not free_variables(each).isdisjoint(theorem.variables) for each in _list_assumed(theorem))
+    return any(not free_variables(formula).isdisjoint(theorem.variables) for formula in _list_assumed(theorem))
 
 
 def _list_assumed(theorem: Theorem) -> Iterator[Formula]:
-    yield from (each.formula for each in theorem.assumptions.stable.values())
-    yield from (each.guard.formula for each in theorem.assumptions.calm.values())
+    yield from (assumption.formula for assumption in theorem.assumptions.stable.values())
+    yield from (assumption.guard.formula for assumption in theorem.assumptions.calm.values())
 
 
 def _check_instance(theorem: Theorem, goal: Formula, values: Values, model: Model, mapped: Mapped) -> Outcome:
+    """Check a theorem for one assignment of its variables."""
     graph = mapped.graph
     missed = ~mapped.evaluate(goal, values)
     waits = missed & mapped.evaluate(theorem.when, values)
@@ -144,7 +147,7 @@ def _has_edge(graph: FairGraph, before: Truth, edges: Truth, after: Truth) -> bo
 
 
 def _check_vacuity(graph: FairGraph, waits: Marks, runs: Runs) -> Outcome:
-    """A goal that no fair run misses is checked only if some run that the theorem is about has to reach it."""
+    """Check a goal that no fair run misses for vacuity: some run to which the theorem applies must have had to reach it."""
     if not waits.any():
         return Outcome(unchecked=VACUOUS)
     later = graph.mark_reachable(waits)

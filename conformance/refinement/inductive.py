@@ -1,7 +1,8 @@
-"""Checks the invariants of a proof in the states that a system reaches, with the specification's state and history beside them.
+"""Cross-checks a proof against the implementation, by evaluating its invariants in the states that the code really reaches.
 
-A proof shows that the invariants are inductive, independently of any system. Here each of them is evaluated in every state that
-an exploration or a random run reaches. If one is false there, the proof or the refinement map is wrong.
+A proof shows that the invariants are inductive, independently of any system. Here the specification is executed in lock step
+with an exploration or a random run, including its *history* (ghost) variables, which the code does not have. Every invariant is
+evaluated in every state. If one is false, the proof or the refinement mapping is wrong.
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ from kubeproof.models.logic.specification import Kind, Specification
 from kubeproof.models.logic.structures import Structure
 
 Place = tuple[Function, tuple[Any, ...]]
+"""A function with its arguments."""
 
 
 class Disproved(Exception):
@@ -49,40 +51,42 @@ class Carrier:
     def __init__(self, specification: Specification, reading: Reading) -> None:
         self._specification = specification
         self._reading = reading
-        abstracts = [reading.lasting(reading.abstract(each)) for each in (*reading.prepared, *reading.steps)]
+        abstracts = [reading.lasting(reading.abstract(step)) for step in (*reading.prepared, *reading.steps)]
         self._universes = {**reading.world.universes, **_elements(abstracts)}
         self._contents = _contents(abstracts)
         self._guards = {name: action.guard() for name, action in specification.actions.items()}
         self._possible = _Possible(self._guards)
-        self._carried = [each for each in specification.symbols if isinstance(each, Function) and each.rigid and each.ghost]
-        states = [each for each in specification.properties.values() if each.kind is not Kind.STEP]
-        self.invariants: dict[str, Formula] = {each.name: each.formula() for each in states}
+        self._carried = [
+            symbol for symbol in specification.symbols if isinstance(symbol, Function) and symbol.rigid and symbol.ghost
+        ]
+        state_properties = [property_ for property_ in specification.properties.values() if property_.kind is not Kind.STEP]
+        self.invariants: dict[str, Formula] = {invariant.name: invariant.formula() for invariant in state_properties}
         self._speaks_of = {name: frozenset(symbols_of(formula)) for name, formula in self.invariants.items()}
 
     def first(self) -> Structure:
-        """The state in which the search begins. All invariants hold in it, or Disproved is raised."""
+        """Return the state in which the search starts. Raises Disproved unless all invariants hold in it."""
         world = self._reading.world
         first = [known for known, _ in self._reading.first]
-        relations = {
-            each: set(world.rigid.get(each, ())) if each.rigid else {at for known in first for at in known.true.get(each, ())}
-            for each in self._specification.symbols
-            if isinstance(each, Relation)
-        }
-        values = {
-            each: dict(world.values.get(each, {}))
-            | self._contents.get(each, {})
-            | {at: value for known in first for at, value in known.values.get(each, {}).items()}
-            for each in self._specification.symbols
-            if isinstance(each, Function)
-        }
+        relations: dict[Relation, set[tuple[Any, ...]]] = {}
+        values: dict[Function, dict[tuple[Any, ...], Any]] = {}
+        for symbol in self._specification.symbols:
+            if isinstance(symbol, Relation):
+                if symbol.rigid:
+                    relations[symbol] = set(world.rigid.get(symbol, ()))
+                else:
+                    relations[symbol] = {arguments for known in first for arguments in known.true.get(symbol, ())}
+            elif isinstance(symbol, Function):
+                values[symbol] = dict(world.values.get(symbol, {})) | self._contents.get(symbol, {})
+                for known in first:
+                    values[symbol].update(known.values.get(symbol, {}))
         state = initial_state(self._specification, Structure.known(self._universes, relations, values))
         self._require(self.invariants, state)
-        for each in self._reading.prepared:
-            state = self.follow(state, [each])
+        for step in self._reading.prepared:
+            state = self.follow(state, [step])
         return state
 
     def follow(self, state: Structure, steps: Iterable[Transition]) -> Structure:
-        """The state after these local steps, in which all invariants hold. Raises Disproved.
+        """Return the state after these local steps. Raises Disproved unless all invariants hold in it.
 
         The steps belong to one action of the system, so invariants need not hold between them.
         """
@@ -95,15 +99,15 @@ class Carrier:
             self._require_known(step, state)
             self._require_facts(step.claims, state)
         changed = {symbol for symbol in self._specification.symbols if _differs(symbol, before, state)}
-        self._require({name: each for name, each in self.invariants.items() if self._speaks_of[name] & changed}, state)
+        self._require({name: formula for name, formula in self.invariants.items() if self._speaks_of[name] & changed}, state)
         return state
 
     def _do(self, call: Call, state: Structure) -> Structure:
-        """The state after an action, with a choice of history that satisfies its guards."""
+        """Return the state after an action, with values of the history variables that satisfy its guards."""
         action = self._specification.actions[call.action]
         given = dict(call.arguments)
-        arguments = {each: given[each.name] for each in action.parameters if each.name in given}
-        missing = tuple(each for each in action.parameters if each.name not in given)
+        arguments = {parameter: given[parameter.name] for parameter in action.parameters if parameter.name in given}
+        missing = tuple(parameter for parameter in action.parameters if parameter.name not in given)
         possible = self._possible[call.action, missing]
         for chosen in _with_history(state, self._open(arguments, state), possible, arguments):
             found = solutions(self._guards[call.action], missing, chosen, arguments)
@@ -112,15 +116,16 @@ class Carrier:
         raise Disproved(call.action, "its guards do not hold together, whatever history is chosen")
 
     def _open(self, arguments: Mapping[Variable, Any], state: Structure) -> list[Place]:
-        """The places for history that the action's messages carry and that has not been chosen yet."""
-        return [
-            (function, (element, *rest))
-            for function in self._carried
-            for variable, element in arguments.items()
-            if function.sorts[0] is variable.sort
-            for rest in product(*(state.universes[sort] for sort in function.sorts[1:]))
-            if (element, *rest) not in state.values[function]
-        ]
+        """Return the history variables that the action's messages carry, and that have no value yet."""
+        unassigned: list[Place] = []
+        for function in self._carried:
+            for variable, element in arguments.items():
+                if function.sorts[0] is not variable.sort:
+                    continue
+                for rest in product(*(state.universes[sort] for sort in function.sorts[1:])):
+                    if (element, *rest) not in state.values[function]:
+                        unassigned.append((function, (element, *rest)))
+        return unassigned
 
     def _require(self, formulas: Mapping[str, Formula], state: Structure) -> None:
         for name, formula in formulas.items():
@@ -146,7 +151,7 @@ class Carrier:
 
 
 class _Possible(dict[tuple[str, tuple[Variable, ...]], Formula]):
-    """Formulas that an action is enabled for some values of these parameters, each built once."""
+    """A cache of the formulas "this action is enabled for some values of these parameters"."""
 
     def __init__(self, guards: Mapping[str, Formula]) -> None:
         self._guards = guards
@@ -159,13 +164,13 @@ class _Possible(dict[tuple[str, tuple[Variable, ...]], Formula]):
 
 
 def _with_history(
-    state: Structure, places: Sequence[Place], possible: Formula, arguments: Mapping[Variable, Any]
+    state: Structure, locations: Sequence[Place], possible: Formula, arguments: Mapping[Variable, Any]
 ) -> Iterator[Structure]:
-    """The state with every choice of history for `places`, except for choices that certainly disable the action."""
-    if not places:
+    """Yield the state with every assignment to these locations, except for those that certainly disable the action."""
+    if not locations:
         yield state
         return
-    (function, at), *others = places
+    (function, at), *others = locations
     for element in state.universes[function.result]:
         values = state.values | {function: state.values[function] | {at: element}}
         chosen = Structure.known(state.universes, state.true, values)
@@ -179,33 +184,33 @@ def hold_in_every_state(mapping: RefinementMap, model: Model, taken: Sequence[Tr
 
     If history grows forever, as time does, `one_history` checks a single history per state. Raises Disproved.
     """
-    carrier = Carrier(mapping.specification, mapping.read(model, taken))
-    start = first_state(model), carrier.first()
-    seen = {start[0] if one_history else _key(*start)}
+    runner = Carrier(mapping.specification, mapping.read(model, taken))
+    start = first_state(model), runner.first()
+    visited = {start[0] if one_history else _key(*start)}
     waiting = deque([start])
     while waiting:
         system, state = waiting.popleft()
         for action, reached in successors(model, system):
-            carried = carrier.follow(state, local_steps(system, action))
+            carried = runner.follow(state, local_steps(system, action))
             key = reached if one_history else _key(reached, carried)
-            if key not in seen:
-                seen.add(key)
+            if key not in visited:
+                visited.add(key)
                 waiting.append((reached, carried))
-    return Held(len(seen), len(carrier.invariants))
+    return Held(len(visited), len(runner.invariants))
 
 
 def hold_along(mapping: RefinementMap, model: Model, steps: int, random: Random) -> Held:
     """Check the invariants along a random run of a model. Raises Disproved."""
     run = list(random_run(model, steps, random))
-    carrier = Carrier(mapping.specification, mapping.read(model, [each for taken in run for each in taken]))
-    state = carrier.first()
+    runner = Carrier(mapping.specification, mapping.read(model, [step for taken in run for step in taken]))
+    state = runner.first()
     for taken in run:
-        state = carrier.follow(state, taken)
-    return Held(len(run) + 1, len(carrier.invariants))
+        state = runner.follow(state, taken)
+    return Held(len(run) + 1, len(runner.invariants))
 
 
 def random_run(model: Model, steps: int, random: Random) -> Iterator[list[Transition]]:
-    """The local steps of up to `steps` actions, each chosen at random among the enabled ones."""
+    """Yield the local steps of up to `steps` actions, each chosen at random among the enabled ones."""
     state = first_state(model)
     for _ in range(steps):
         possible = list(successors(model, state))
@@ -217,7 +222,7 @@ def random_run(model: Model, steps: int, random: Random) -> Iterator[list[Transi
 
 
 def local_steps(state: GlobalState, action: Action) -> list[Transition]:
-    """The local steps of an action, each with the local state before it."""
+    """Return the local steps of an action, each with the local state before it."""
     locals_ = list(state.locals)
     taken: list[Transition] = []
     for component, cause, step in action.taken:
@@ -227,9 +232,9 @@ def local_steps(state: GlobalState, action: Action) -> list[Transition]:
 
 
 def _key(system: GlobalState, state: Structure) -> Hashable:
-    relations = frozenset((each, frozenset(tuples)) for each, tuples in state.true.items() if not each.rigid)
+    relations = frozenset((symbol, frozenset(tuples)) for symbol, tuples in state.true.items() if not symbol.rigid)
     functions = frozenset(
-        (each, frozenset(values.items())) for each, values in state.values.items() if each.ghost or not each.rigid
+        (symbol, frozenset(values.items())) for symbol, values in state.values.items() if symbol.ghost or not symbol.rigid
     )
     return system, relations, functions
 
@@ -242,7 +247,7 @@ def _differs(symbol: Symbol, before: Structure, after: Structure) -> bool:
 
 
 def _elements(steps: Iterable[Abstract]) -> dict[Sort, Sequence[Any]]:
-    """The messages of all steps, by sort."""
+    """Return the messages of all steps, by sort."""
     found: dict[Sort, dict[Any, None]] = {}
     for step in steps:
         for sort, elements in step.elements.items():
@@ -251,7 +256,7 @@ def _elements(steps: Iterable[Abstract]) -> dict[Sort, Sequence[Any]]:
 
 
 def _contents(steps: Iterable[Abstract]) -> dict[Function, dict[tuple[Any, ...], Any]]:
-    """The contents of the messages, collected from all steps: those that the sender determines remain with the message."""
+    """Return the contents of the messages in all steps. What only the sender determines thus stays with the message."""
     found: dict[Function, dict[tuple[Any, ...], Any]] = {}
     for step in steps:
         for function, values in step.values.items():

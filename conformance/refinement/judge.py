@@ -1,8 +1,12 @@
-"""Checks whether a local step is a sequence of actions of a specification, or a stutter, for any system and specification.
+"""The core of the refinement check: decides whether one step of the implementation is allowed by the specification.
 
-A local step changes one component, and an action reads only that component's tuples and the messages sent. So a step is checked
-with the knowledge of its component: everything else is unknown, and a guard must hold for all of its values (three-valued
-logic). locality.py checks that a specification meets this condition.
+A refinement mapping (maps.py) describes the step as an `Abstract`: the component's state before and after, and the actions of
+the specification that should explain it. The guards of these actions must hold, and their effects must produce the state after.
+A step without actions is a *stutter*, and must change nothing.
+
+A step changes one component, and an action reads only that component's tuples and the messages sent. So a step is checked with
+the knowledge of its component alone, once for all global states: everything else is unknown, and a guard must hold for all of
+its values (three-valued logic). locality.py checks that a specification meets this condition.
 """
 
 from __future__ import annotations
@@ -53,20 +57,24 @@ class Known:
 
     def set(self, relation: Relation, arguments: Tuple, holds: bool) -> None:
         """Record that the relation holds for these arguments, or that it does not."""
-        (self.true if holds else self.closed).setdefault(relation, set()).add(arguments)
+        tuples = self.true if holds else self.closed
+        tuples.setdefault(relation, set()).add(arguments)
 
     def within(self, symbols: AbstractSet[Symbol]) -> Known:
         """Return the knowledge about these symbols only."""
-        true, closed = ({each: those for each, those in which.items() if each in symbols} for which in (self.true, self.closed))
-        return Known(true, closed, {each: values for each, values in self.values.items() if each in symbols})
+        return Known(
+            {relation: tuples for relation, tuples in self.true.items() if relation in symbols},
+            {relation: prefixes for relation, prefixes in self.closed.items() if relation in symbols},
+            {function: values for function, values in self.values.items() if function in symbols},
+        )
 
     def keeps(self, after: Known, besides: AbstractSet[Symbol]) -> bool:
         """Return whether everything known in `after` is known here, too, except for the symbols `besides`."""
         relations = {*after.true, *after.closed} - besides
         functions = after.values.keys() - besides
-        return all(self._keeps(after, each) for each in relations) and all(
-            after.values[each].items() <= self.values.get(each, {}).items() for each in functions
-        )
+        if not all(self._keeps(after, relation) for relation in relations):
+            return False
+        return all(after.values[function].items() <= self.values.get(function, {}).items() for function in functions)
 
     def _keeps(self, after: Known, relation: Relation) -> bool:
         true = self.true.get(relation, NONE)
@@ -77,8 +85,10 @@ class Known:
 
     def content(self) -> Hashable:
         """Return the content as one value, which is equal for equal knowledge."""
-        sets = [frozenset([(each, frozenset(tuples)) for each, tuples in which.items()]) for which in (self.true, self.closed)]
-        values = frozenset([(each, *at, value) for each, values in self.values.items() for at, value in values.items()])
+        sets = [
+            frozenset([(symbol, frozenset(tuples)) for symbol, tuples in table.items()]) for table in (self.true, self.closed)
+        ]
+        values = frozenset([(symbol, *at, value) for symbol, values in self.values.items() for at, value in values.items()])
         return (*sets, values)
 
     def is_false(self, relation: Relation, arguments: Tuple) -> bool:
@@ -91,10 +101,10 @@ class Known:
         same_true = self.true.get(relation) == other.true.get(relation)
         return same_true and self.closed.get(relation) == other.closed.get(relation)
 
-    def close(self, relation: Relation, beginning: Tuple, *ends: Any) -> None:
-        """Record that among the tuples with this beginning, the relation holds for those with one of these ends only."""
-        self.closed.setdefault(relation, set()).add(beginning)
-        self.true.setdefault(relation, set()).update([(*beginning, end) for end in ends])
+    def close(self, relation: Relation, prefix: Tuple, *ends: Any) -> None:
+        """Record that of all tuples with this prefix, the relation holds exactly for those with one of these ends."""
+        self.closed.setdefault(relation, set()).add(prefix)
+        self.true.setdefault(relation, set()).update([(*prefix, end) for end in ends])
 
     def assign(self, function: Function, arguments: Tuple, value: Any) -> None:
         """Record the value of a function."""
@@ -138,7 +148,7 @@ class Abstract:
         if not self.elements:
             return ()
         elements = chain.from_iterable(self.elements.values())
-        contents = chain.from_iterable((each, *values.items()) for each, values in self.values.items())
+        contents = chain.from_iterable((function, *values.items()) for function, values in self.values.items())
         return (*elements, *contents)
 
 
@@ -154,7 +164,9 @@ class NotAllowed(Exception):
     @property
     def reason(self) -> str:
         """Return the guard, as "action.guard", or the relation or function that the step changes in another way."""
-        return f"{self.action}.{self.guard}" if self.guard is not None else "" if self.symbol is None else self.symbol.name
+        if self.guard is not None:
+            return f"{self.action}.{self.guard}"
+        return "" if self.symbol is None else self.symbol.name
 
 
 class Judge:
@@ -164,14 +176,14 @@ class Judge:
         self._world = world
         self._ignoring = ignoring
         self._actions = {name: without_ghosts(action) for name, action in specification.actions.items()}
-        axioms = {name: each.formula for name, each in specification.axioms.items()}
-        self._axioms = {name: each for name, each in axioms.items() if self._is_fixed(*symbols_of(each))}
-        self._axioms_of_steps = {name: each for name, each in axioms.items() if name not in self._axioms}
-        self._initially = {name: each for name, each in specification.initially.items() if not has_ghosts(each)}
+        axioms = {name: axiom.formula for name, axiom in specification.axioms.items()}
+        self._axioms = {name: formula for name, formula in axioms.items() if self._is_fixed(*symbols_of(formula))}
+        self._axioms_of_steps = {name: formula for name, formula in axioms.items() if name not in self._axioms}
+        self._initially = {name: formula for name, formula in specification.initially.items() if not has_ghosts(formula)}
         self._rigid = {relation: cast(Tuples, Indexed(tuples)) for relation, tuples in world.rigid.items()}
         self._nothing = self._known_of_nothing(specification)
-        of_steps = [each for each in self._nothing.possible if not self._is_fixed(each)]
-        self._about = {sort: [each for each in of_steps if sort in each.sorts] for sort in specification.sorts}
+        of_steps = [relation for relation in self._nothing.possible if not self._is_fixed(relation)]
+        self._about = {sort: [relation for relation in of_steps if sort in relation.sorts] for sort in specification.sorts}
         self._befores: dict[Known, Structure] = {}
         self._scopes: dict[tuple[str, ...], Scope] = {}
         self._known: dict[tuple[Known, Scope], Known] = {}
@@ -198,8 +210,8 @@ class Judge:
         if names not in self._scopes:
             self._scopes[names] = Scope.of(self._actions[name] for name in names)
         scope = self._scopes[names]
-        news = {relation for relation, _ in step.claims - step.given}
-        if not news <= scope.symbols or not self._keeps(step.before, step.after, scope):
+        newly_claimed = {relation for relation, _ in step.claims - step.given}
+        if not newly_claimed <= scope.symbols or not self._keeps(step.before, step.after, scope):
             return False
         if not names:
             return self._is_well_told(step)
@@ -212,10 +224,10 @@ class Judge:
     def _keeps(self, before: Known, after: Known, scope: Scope) -> bool:
         if before is after:
             return True
-        at = before, after, scope
-        if at not in self._kept:
-            self._kept[at] = before.keeps(after, scope.symbols)
-        return self._kept[at]
+        key = before, after, scope
+        if key not in self._kept:
+            self._kept[key] = before.keeps(after, scope.symbols)
+        return self._kept[key]
 
     def _narrow(self, step: Abstract, scope: Scope) -> Abstract:
         """Return the part of a step that is in scope."""
@@ -230,16 +242,16 @@ class Judge:
         )
 
     def _known_within(self, known: Known, scope: Scope) -> Known:
-        at = known, scope
-        if at not in self._known:
-            self._known[at] = self._alike(known.within(scope.symbols))
-        return self._known[at]
+        key = known, scope
+        if key not in self._known:
+            self._known[key] = self._alike(known.within(scope.symbols))
+        return self._known[key]
 
     def _facts_within(self, facts: Facts, scope: Scope) -> Facts:
-        at = facts, scope
-        if at not in self._facts:
-            self._facts[at] = frozenset([fact for fact in facts if fact[0] in scope.symbols])
-        return self._facts[at]
+        key = facts, scope
+        if key not in self._facts:
+            self._facts[key] = frozenset([fact for fact in facts if fact[0] in scope.symbols])
+        return self._facts[key]
 
     def _is_allowed(self, step: Abstract) -> bool:
         try:
@@ -252,10 +264,10 @@ class Judge:
         """Return whether the messages received and sent satisfy the axioms."""
         if not self._axioms_of_steps:
             return True
-        at = self._known_within(step.before, self._told), self._facts_within(step.given, self._told), step.messages
-        if at not in self._well_told:
-            self._well_told[at] = _untrue(self._axioms_of_steps, self.structure(step)) is None
-        return self._well_told[at]
+        key = self._known_within(step.before, self._told), self._facts_within(step.given, self._told), step.messages
+        if key not in self._well_told:
+            self._well_told[key] = _untrue(self._axioms_of_steps, self.structure(step)) is None
+        return self._well_told[key]
 
     def unmet(self) -> str | None:
         """Return the name of an axiom that is not known to hold in the world. The specification then guarantees nothing."""
@@ -309,14 +321,14 @@ class Judge:
         for relation, tuples in step.after.true.items():
             if relation in changed or tuples != step.before.true.get(relation):
                 self._require(relation, _outside(tuples, state.true[relation]), "true", done)
-        for relation, beginnings in step.after.closed.items():
+        for relation, prefixes in step.after.closed.items():
             if relation in changed or not step.before.tells_the_same(step.after, relation):
-                possible = (at for each in beginnings for at in _beginning_with(each, state.possible[relation]))
+                possible = (at for prefix in prefixes for at in _beginning_with(prefix, state.possible[relation]))
                 self._require(relation, _outside(possible, step.after.true.get(relation, NONE)), "false", done)
         for function, values in step.after.values.items():
             if function in changed or values != step.before.values.get(function):
-                made = state.values[function]
-                self._require(function, {at for at, value in values.items() if made.get(at) != value}, "another value", done)
+                computed = state.values[function]
+                self._require(function, {at for at, value in values.items() if computed.get(at) != value}, "another value", done)
 
     def _require_claims(self, claims: Facts, state: Structure, done: Sequence[str]) -> None:
         """Check that the facts implied by the local state and the sent messages hold after the actions."""
@@ -336,35 +348,36 @@ class Judge:
     def structure(self, step: Abstract) -> Structure:
         """Return what is known before a step."""
         before = self._before(step.before)
-        told: dict[Relation, Tuples] = {}
+        implied: dict[Relation, Tuples] = {}
         for relation, arguments in step.given:
-            told.setdefault(relation, set(before.true[relation])).add(arguments)
+            implied.setdefault(relation, set(before.true[relation])).add(arguments)
         universes = {**before.universes, **step.elements}
         contents = {function: {**values, **before.values.get(function, {})} for function, values in step.values.items()}
         about = chain.from_iterable(self._about[sort] for sort in step.elements)
         possible = {each: self._possible(each, step.before, universes) for each in about}
-        return Structure(universes, {**before.true, **told}, {**before.possible, **possible}, {**before.values, **contents})
+        return Structure(universes, {**before.true, **implied}, {**before.possible, **possible}, {**before.values, **contents})
 
     def _before(self, known: Known) -> Structure:
         """Return the part of the structure that does not depend on the received message. Many steps share it."""
         if known not in self._befores:
             nothing = self._nothing
             true = {**nothing.true, **known.true, **self._rigid}
-            closed = {each: self._possible(each, known, nothing.universes) for each in known.closed}
-            values = {each: {**nothing.values[each], **assigned} for each, assigned in known.values.items()}
+            closed = {relation: self._possible(relation, known, nothing.universes) for relation in known.closed}
+            values = {function: {**nothing.values[function], **assigned} for function, assigned in known.values.items()}
             possible = {**nothing.possible, **closed}
             self._befores[known] = Structure(nothing.universes, true, possible, {**nothing.values, **values})
         return self._befores[known]
 
     def _known_of_nothing(self, specification: Specification) -> Structure:
+        """Return the structure in which only the facts of the world are known."""
         symbols = [symbol for symbol in specification.symbols if symbol.rigid or not symbol.ghost]
         universes = {**dict.fromkeys(specification.sorts, ()), **self._world.universes}
         relations = [symbol for symbol in symbols if isinstance(symbol, Relation)]
         return Structure(
             universes,
             {**dict.fromkeys(relations, NONE), **self._rigid},
-            {**{each: self._possible(each, Known(), universes) for each in relations}, **self._rigid},
-            {each: dict(self._world.values.get(each, {})) for each in symbols if isinstance(each, Function)},
+            {**{relation: self._possible(relation, Known(), universes) for relation in relations}, **self._rigid},
+            {symbol: dict(self._world.values.get(symbol, {})) for symbol in symbols if isinstance(symbol, Function)},
         )
 
     def _possible(self, relation: Relation, known: Known, universes: Mapping[Sort, Sequence[Any]]) -> Open:
@@ -379,18 +392,18 @@ class Judge:
 def _bind(action: Action, call: Call) -> dict[Variable, Any]:
     """Return the values of an action's parameters. A call omits those that only history variables read."""
     given = dict(call.arguments)
-    return {each: given[each.name] for each in action.parameters if each.name in given}
+    return {parameter: given[parameter.name] for parameter in action.parameters if parameter.name in given}
 
 
 def _outside(found: Iterable[Tuple], known: Container[Tuple]) -> Tuples:
     return {at for at in found if at not in known}
 
 
-def _beginning_with(beginning: Tuple, tuples: AbstractSet[Tuple]) -> Iterable[Tuple]:
-    """Return the tuples with this beginning."""
+def _beginning_with(prefix: Tuple, tuples: AbstractSet[Tuple]) -> Iterable[Tuple]:
+    """Return the tuples with this prefix."""
     if isinstance(tuples, Lazily):
-        return tuples.matching(dict(enumerate(beginning)))
-    return (at for at in tuples if at[: len(beginning)] == beginning)
+        return tuples.matching(dict(enumerate(prefix)))
+    return (at for at in tuples if at[: len(prefix)] == prefix)
 
 
 def _untrue(axioms: Mapping[str, Formula], state: Structure) -> str | None:
@@ -412,7 +425,7 @@ def ghost_guards(action: Action) -> set[str]:
 
 def has_ghosts(formula: Formula) -> bool:
     """Return whether a formula contains history variables."""
-    return any(each.ghost and not each.rigid for each in symbols_of(formula))
+    return any(symbol.ghost and not symbol.rigid for symbol in symbols_of(formula))
 
 
 def _explained(done: Sequence[str]) -> str:

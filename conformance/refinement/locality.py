@@ -1,7 +1,8 @@
-"""Justifies judging a step by one component and the messages sent: no action reads or changes anything else.
+"""A static check that each action of a specification touches only one component's state and the messages sent.
 
-The knowledge of a component stays true while others act: its own tuples are changed by its own actions only, and a sent message
-remains sent.
+The refinement check (judge.py) looks at each step of a component in isolation. That is sound only if what the component knows
+stays true while others act: its own tuples are changed by its own actions only, and a sent message remains sent. Reads are
+checked by walking the formulas, and updates by small proofs with Z3.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ class Locality:
     """Divides the symbols of a specification into those of components and those of messages.
 
     An action belongs to the component in its first parameter. History variables (ghosts) belong to no component: any action may
-    change them. Guards that read them are handled separately (judge.ghost_guards).
+    change them. Guards that read them are handled separately (`ghost_guards` in judge.py).
     """
 
     own: AbstractSet[Symbol]
@@ -70,8 +71,9 @@ class Locality:
         if isinstance(expression, Choice):
             # A condition counts both when it is true and when it is false. The loop below covers the other polarity.
             yield from self._reads(expression.condition, owner, False)
+        polarity = not positive if isinstance(expression, Not) else positive
         for part in children(expression):
-            yield from self._reads(part, owner, positive != isinstance(expression, Not))
+            yield from self._reads(part, owner, polarity)
 
     def _changes(self, action: Action, symbol: Symbol, update: Update) -> Iterator[str]:
         assert isinstance(symbol, Relation | Function)
@@ -86,8 +88,8 @@ class Locality:
             yield f"takes {symbol.name} back"
         elif symbol not in self.own | self.sent:
             yield f"changes {symbol.name}, which no component owns"
-        made = substitute(body, {parameters[0]: owner}) if keeps_others else body
-        yield from (f"makes {symbol.name} of what it {what}" for what in self._reads(made, owner))
+        new_value = substitute(body, {parameters[0]: owner}) if keeps_others else body
+        yield from (f"makes {symbol.name} of what it {what}" for what in self._reads(new_value, owner))
 
 
 def _same(before: Any, after: Any) -> Formula:

@@ -1,7 +1,10 @@
-"""The states and edges of a graph in the terms of a specification.
+"""Evaluates the formulas of a specification in all states of an explored graph, for the liveness check (goals.py).
 
-A refinement mapping translates local steps, and says what is known after each. The state of the specification is what all local
-states of a global state determine together.
+A refinement mapping translates the steps of single components, and says what is known after each. The state of the
+specification is what all local states of a global state determine together. Some of it may remain unknown, so results are
+three-valued (`Truth`).
+
+Edges are classified, too: an edge is *calm* if the assumptions of a theorem allow it to recur forever, which excludes faults.
 """
 
 from __future__ import annotations
@@ -41,8 +44,10 @@ class Truth(NamedTuple):
 
     @classmethod
     def of(cls, results: Sequence[bool | None]) -> Truth:
-        """Return the marks of the evaluator's results."""
-        return cls(*(np.array([result in true for result in results], np.bool_) for true in ((True,), (True, None))))
+        """Convert results of the evaluator, in which None means unknown."""
+        certainly = np.array([bool(result) for result in results], np.bool_)
+        possibly = np.array([result is None or result for result in results], np.bool_)
+        return cls(certainly, possibly)
 
     def __invert__(self) -> Truth:
         return Truth(~self.possibly, ~self.certainly)
@@ -93,6 +98,7 @@ class MappedGraph:
         for key, (known, elements) in self._parts.items():
             numbers[key] = parts.setdefault(Part(narrow(known), elements), len(parts))
         which = np.zeros(len(rows), np.int64)
+        # Equal rows get equal numbers, one column at a time. Renumbering after each keeps the numbers from overflowing.
         for component, column in enumerate(rows.T):
             _, first, which = np.unique(which * len(parts) + numbers[component, column], return_index=True, return_inverse=True)
         listed = [*parts]
@@ -100,7 +106,7 @@ class MappedGraph:
 
     def evaluate_calm(self, assumptions: Assumptions, values: Mapping[Variable, Any]) -> Truth:
         """Return for each edge whether it may recur forever: none of its actions is a fault or breaks a calm guard."""
-        read = {variable for each in assumptions.calm.values() for variable in free_variables(each.guard.formula)}
+        read = {variable for assumption in assumptions.calm.values() for variable in free_variables(assumption.guard.formula)}
         values = {variable: element for variable, element in values.items() if variable in read}
         key = assumptions, *values.values()
         if key not in self._calm:
@@ -120,7 +126,7 @@ class MappedGraph:
             if call.action in guarded:
                 guard = assumptions.calm[call.action].guard
                 given = dict(call.arguments)
-                arguments = {each: given.get(each.name) for each in guard.parameters}
+                arguments = {parameter: given.get(parameter.name) for parameter in guard.parameters}
                 results.append(None if has_ghosts(guard.formula) else evaluate(guard.formula, state, {**values, **arguments}))
         return _conjoin(results)
 
@@ -132,7 +138,7 @@ class MappedGraph:
 
 
 class WhollyMappedGraph:
-    """The same for a mapping of whole states, all of whose steps are explained. It finds actions, but not their arguments."""
+    """A `MappedGraph` for a mapping of whole states, all of whose steps are explained. It knows no arguments of actions."""
 
     def __init__(self, mapping: StateMapping, graph: StateGraph, limits: Limits) -> None:
         self.graph = graph
@@ -140,10 +146,12 @@ class WhollyMappedGraph:
         self._states = [*map(mapping.abstract, graph.states)]
         self.universes = self._states[0].universes
         explainer = Explainer(mapping.specification, limits)
-        self._actions = [
-            set[str]() if edge.dropped else {*(explainer.explain(self._states[edge.source], self._states[edge.target]) or ())}
-            for edge in graph.moves
-        ]
+        self._actions: list[set[str]] = []
+        for edge in graph.moves:
+            names: set[str] = set()
+            if not edge.dropped:
+                names.update(explainer.explain(self._states[edge.source], self._states[edge.target]) or ())
+            self._actions.append(names)
 
     def evaluate(self, formula: Formula, values: Mapping[Variable, Any]) -> Truth:
         """Evaluate a formula in each state."""
@@ -187,7 +195,9 @@ def _find_parts(steps: Sequence[tuple[LocalKey, LocalKey, Abstract]]) -> dict[Lo
             stutters[before].append(after)
             stutters[after].append(before)
     parts: dict[LocalKey, Part] = {}
-    for described in ([(key, step.after, step) for _, key, step in steps], [(key, step.before, step) for key, _, step in steps]):
+    after_steps = [(key, step.after, step) for _, key, step in steps]
+    before_steps = [(key, step.before, step) for key, _, step in steps]
+    for described in (after_steps, before_steps):
         waiting = []
         for key, known, step in described:
             if key not in parts and (known.true or known.closed or known.values):
@@ -211,6 +221,6 @@ def _merge(parts: Sequence[Part]) -> Part:
             merged.closed.setdefault(relation, set()).update(prefixes)
         for function, values in known.values.items():
             merged.values.setdefault(function, {}).update(values)
-        for sort, some in own:
-            elements[sort].update(dict.fromkeys(some))
-    return Part(merged, tuple([(sort, tuple(some)) for sort, some in elements.items()]))
+        for sort, members in own:
+            elements[sort].update(dict.fromkeys(members))
+    return Part(merged, tuple([(sort, tuple(members)) for sort, members in elements.items()]))

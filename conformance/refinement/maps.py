@@ -1,4 +1,9 @@
-"""A refinement mapping translates a system's local states, messages and local steps into the terms of a specification."""
+"""The interface of a refinement mapping, which translates an explored model into the terms of a specification.
+
+For Raft, for example, it says which tuples of the specification a node's term and log stand for, and that handling a certain
+message is the action `grant_vote`. Each system defines its `RefinementMap`s, and catalogue.py lists them. Given the steps of an
+exploration, a mapping returns a `Reading`, whose translated steps judge.py checks.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +61,7 @@ class Reading:
     lasting: Callable[[Abstract], Abstract] = lambda step: step
     """Renames step-local elements to names that are stable across steps."""
     placed: Callable[[Abstract, Structure], Abstract] = lambda step, _: step
-    """Replaces the order of elements within a step by their place in the specification's state."""
+    """Replaces the relative order of elements within a step by their position in the specification's state."""
     progress: Progress = field(default_factory=Progress)
 
 

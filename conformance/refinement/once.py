@@ -1,4 +1,9 @@
-"""Memoization by identity, and interning by content."""
+"""Two small caches for refinement mappings: memoization by identity (`Once`), and interning by content (`Alike`).
+
+The same local state occurs in many steps of an exploration, and many local states map to the same state of the specification.
+Together the two translate each state once, and return one object for equal results, so that later caches can compare by
+identity.
+"""
 
 from __future__ import annotations
 
@@ -45,10 +50,10 @@ class Alike(Generic[Content]):
         self._contents = Interned[Hashable]()
         self._first: list[Content] = []
 
-    def __call__(self, found: Content) -> Content:
-        number = self._contents.number(found.content())
+    def __call__(self, value: Content) -> Content:
+        number = self._contents.number(value.content())
         if number == len(self._first):
-            self._first.append(found)
+            self._first.append(value)
         return self._first[number]
 
     def once(self, make: Callable[[Value], Content]) -> Once[Value, Content]:

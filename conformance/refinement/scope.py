@@ -1,4 +1,8 @@
-"""The scope of actions: the symbols that they read or change. All others stay unchanged, and do not affect the guards."""
+"""Computes the footprint of a specification's actions: the relations and functions that they read or change.
+
+Nothing outside of this *scope* can affect whether the actions are allowed. So the refinement check (judge.py) restricts each
+step to it, and caches one verdict for all steps that are equal there.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ class Scope(NamedTuple):
 
     @classmethod
     def of(cls, actions: Iterable[Action]) -> Scope:
-        """The scope of a sequence of actions."""
+        """Return the combined scope of some actions."""
         symbols: set[Symbol] = set()
         sorts: set[Sort] = set()
         for action in actions:

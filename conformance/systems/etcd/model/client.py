@@ -1,6 +1,8 @@
-"""The clients' view as a component: the applied entries and the responses to requests.
+"""The client in the explored model of etcd, which is also its oracle.
 
-Members report in the same step what they apply and respond. The component checks each report against the earlier ones.
+One component stands for all clients, and sends puts and linearizable reads. Members report to it, by synchronous messages,
+every entry that they apply and every response. So it knows the one true sequence of entries, and checks each report against the
+earlier ones. On a mismatch, such as a stale read, its state becomes `Contradicted`, which violates a property (properties.py).
 """
 
 from __future__ import annotations
@@ -75,7 +77,7 @@ class Client(NamedTuple):
 
     def __str__(self) -> str:
         waiting = "".join(
-            f", request pending at member {each.member} for revision {each.least} or later" for each in self.waiting
+            f", request pending at member {request.member} for revision {request.least} or later" for request in self.waiting
         )
         return f"{len(self.applied)} applied, revision {self.known} received{waiting}"
 
@@ -101,7 +103,7 @@ class ClientComponent(NamedTuple):
     reads_at: tuple[int, ...]
 
     def events(self, state: Local) -> Iterator[Event]:
-        """Send a request to a member."""
+        """Yield an event for each request that may be sent next."""
         if isinstance(state, Client):
             yield from (Event(WRITE, member, PROPOSALS) for member in self.writes_at)
             yield from (Event(READ, member, READS) for member in self.reads_at)
@@ -120,43 +122,42 @@ class ClientComponent(NamedTuple):
             case Asked(member, id_, _):
                 return Step(state._replace(waiting=(*state.waiting, Waiting(member, id_, state.known))))
             case Crashed(member):
-                return Step(state._replace(waiting=tuple([each for each in state.waiting if each.member != member])))
+                return Step(state._replace(waiting=tuple([request for request in state.waiting if request.member != member])))
             case Applied(index, entry):
                 return Step(self._after_applied(state, index - self.base, entry))
             case Answered():
                 return Step(self._after_answer(state, body))
         raise TypeError(f"expected a report of a member, got {body}")
 
-    def _after_applied(self, state: Client, place: int, entry: InternalRaftRequest | None) -> Local:
-        if place == len(state.applied) + 1:
+    def _after_applied(self, state: Client, position: int, entry: InternalRaftRequest | None) -> Local:
+        if position == len(state.applied) + 1:
             return state._replace(applied=(*state.applied, entry))
-        if place > len(state.applied):
-            return Contradicted("applied_in_order", f"entry {place} is applied after entry {len(state.applied)}")
-        if place > 0 and state.applied[place - 1] != entry:
-            how = f"entry {place} was applied before with other contents"
+        if position > len(state.applied):
+            return Contradicted("applied_in_order", f"entry {position} is applied after entry {len(state.applied)}")
+        if position > 0 and state.applied[position - 1] != entry:
+            how = f"entry {position} was applied before with other contents"
             return Contradicted("acknowledged_writes_survive", how)
         return state
 
-    def _after_answer(self, state: Client, told: Answered) -> Local:
-        waiting = next((each for each in state.waiting if (each.member, each.id) == (told.member, told.id)), None)
+    def _after_answer(self, state: Client, report: Answered) -> Local:
+        waiting = next((request for request in state.waiting if (request.member, request.id) == (report.member, report.id)), None)
         if waiting is None:
             return state  # a member's own proposal
-        rest = state._replace(waiting=tuple([each for each in state.waiting if each != waiting]))
-        if told.answer is None:
+        rest = state._replace(waiting=tuple([request for request in state.waiting if request != waiting]))
+        if report.answer is None:
             return rest
-        header = told.answer.header  # type: ignore[union-attr]  # all responses to these requests have one
+        header = report.answer.header  # type: ignore[union-attr]  # all responses to these requests have one
         assert header is not None
-        if isinstance(told.answer, RangeResponse):
+        if isinstance(report.answer, RangeResponse):
             if header.revision < waiting.least:
                 how = f"a read returns revision {header.revision}, but a client had received revision {waiting.least} before"
                 return Contradicted("reads_are_linearizable", how)
-            if told.answer.kvs != tuple(made(state).at(header.revision).values()):
-                return Contradicted("reads_what_was_written", f"a read returns {told.answer.kvs}")
+            if report.answer.kvs != tuple(made(state).at(header.revision).values()):
+                return Contradicted("reads_what_was_written", f"a read returns {report.answer.kvs}")
         return rest._replace(known=max(rest.known, header.revision))
 
 
 def made(state: Client, count: int | None = None) -> History:
-    """The history that the applied entries produce, or the first `count` of them."""
-    return history(
-        tuple([each.request for each in state.applied[:count] if each is not None and isinstance(each.request, PutRequest)])
-    )
+    """Return the history that the applied entries produce, or the first `count` of them."""
+    requests = [entry.request for entry in state.applied[:count] if entry is not None]
+    return history(tuple([request for request in requests if isinstance(request, PutRequest)]))

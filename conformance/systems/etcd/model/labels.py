@@ -1,4 +1,8 @@
-"""Coverage labels of steps. Steps for a member's event also have the event's name."""
+"""The coverage labels of the explored model of etcd.
+
+member.py attaches them to each step to say what has happened in it, along with the name of its event. `kubeproof explore`
+counts them, and lists those that the model expects but no step has reached.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""A member as a component: each of its steps is taken by impl/etcd's Member."""
+"""Adapts a member of the reference etcd (impl/etcd) to the model checker, as one component of the explored cluster.
+
+The explorer needs pure steps on immutable states. So each step restores a `Member` from the exported state, applies one event
+or message, and exports the state again. A crash keeps only what was synced to disk. What the member applies and responds is
+reported to the client (client.py), which checks it.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,7 @@ NOW_MS = 0
 """No time passes: timeouts are events."""
 
 SMALL = Setup(members=1)
-"""The parts of a node's state that matter are those that matter to Raft without timeouts (systems/raft/model/canonical.py)."""
+"""The setup for normalizing a Raft node's state: only what matters without timeouts is kept (raft/model/canonical.py)."""
 
 
 class Running(NamedTuple):
@@ -70,9 +75,9 @@ class Running(NamedTuple):
         raft = self.member.node.raft
         synced = self.member.wal.synced.entries[-1].index
         committed = dict(server.kv.committed.meta).get("consistent_index", 0)
-        at = f"{raft.state.name} term {raft.term}, log synced to {synced}, applied {self.applied}, committed {committed}"
-        in_hand = f", to do: {', '.join(self.member.phases)}" if self.member.phases else ""
-        return f"{at}, revision {server.kv.revision}{in_hand}"
+        progress = f"{raft.state.name} term {raft.term}, log synced to {synced}, applied {self.applied}, committed {committed}"
+        pending = f", to do: {', '.join(self.member.phases)}" if self.member.phases else ""
+        return f"{progress}, revision {server.kv.revision}{pending}"
 
 
 class Panicked(NamedTuple):
@@ -83,11 +88,13 @@ class Panicked(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class MemberComponent:
-    """The component of member `id`. It processes a Ready in phases if `stepwise`, otherwise at once. `client` is a component.
+    """The component of the member `id`. `client` is the number of the client's component.
 
-    It may campaign up to the term `terms`, and crash if `crashes`. With `forwards`, followers accept writes. Messages to member 1
-    in terms from `unheard` on are lost (0: none). Clients are served once the member has published itself, or at once with
-    `serves_at_once`.
+    - If it is `stepwise`, each phase of Raft's Ready is an event of its own. Otherwise all run immediately.
+    - It may campaign up to the term `terms`, and crash if `crashes`.
+    - With `forwards`, it accepts writes as a follower.
+    - Its messages to member 1 are lost from the term `unheard` on (0: never).
+    - After a restart it serves clients once it has published itself, or immediately with `serves_at_once`.
     """
 
     id: int
@@ -101,7 +108,7 @@ class MemberComponent:
     serves_at_once: bool
 
     def events(self, state: Local) -> Iterator[Event]:
-        """The member's internal events. Those whose budget is 0 never occur."""
+        """Yield the member's internal events. Those whose budget is 0 never occur."""
         if not isinstance(state, Running):
             return
         if self.stepwise:
@@ -117,7 +124,7 @@ class MemberComponent:
         yield DEFRAGMENT
 
     def step(self, state: Local, event: Event) -> Step | None:
-        """Apply an event. None if it changes nothing."""
+        """Apply an event. Returns None if it changes nothing."""
         assert isinstance(state, Running)
         if event == CRASH:
             return self._restarted(state)
@@ -152,15 +159,16 @@ class MemberComponent:
             member.receive(body, NOW_MS)
             return self._after(member, state, 0, labels.RECEIVED)
         assert isinstance(body, Ask)
-        if state.publishing or not (self.forwards or state.leads or isinstance(body.request, RangeRequest)):
+        accepts_request = self.forwards or state.leads or isinstance(body.request, RangeRequest)
+        if state.publishing or not accepts_request:
             return None
         id_ = member.ask(body.request, NOW_MS)
-        asked = Message(self.client, Asked(self.id, id_, body.request), synchronous=True)
+        accepted = Message(self.client, Asked(self.id, id_, body.request), synchronous=True)
         step = self._after(member, state, 0, labels.ASKED)
-        return step._replace(sends=(asked, *step.sends))
+        return step._replace(sends=(accepted, *step.sends))
 
     def member(self, state: Running) -> Member:
-        """The member with this state."""
+        """Return a mutable member with this state."""
         return Member.restore(self.id, self.options, state.member, NOW_MS, lambda ticks: ticks)
 
     def _restarted(self, state: Running) -> Step:
@@ -176,7 +184,7 @@ class MemberComponent:
         return step._replace(sends=(crashed, *step.sends))
 
     def _after(self, member: Member, state: Running, steps: int, label: str) -> Step:
-        """Process up to `steps` phases, or all of them if they are not separate events."""
+        """Run `steps` phases of the member, or all unless it is stepwise, and return its new state with all that it sends."""
         applied: list[Message] = []
         done = 0
         try:
@@ -185,32 +193,39 @@ class MemberComponent:
                 if not member.step(NOW_MS):
                     break
                 done += 1
-                if before < member.server.applied_index >= member.log.first_index():  # otherwise it was a snapshot
+                # If the index has advanced to an entry that is not in the log, a snapshot was applied.
+                if before < member.server.applied_index >= member.log.first_index():
                     [entry] = member.log.entries(before + 1, before + 2, NO_LIMIT)
                     applied.append(self._report(Applied(entry.index, _request(entry))))
         except (StorePanic, RaftPanic) as panic:
             return Step(Panicked(str(panic)), (), (label, labels.PANICKED))
-        answered = member.take_answers()
-        if state.publishing in [each.id for each in answered]:
+        responses = member.take_answers()
+        if state.publishing in [response.id for response in responses]:
             state = state._replace(publishing=0)
-        answers = [self._report(_answered(self.id, each.id, each.answer)) for each in answered]
-        sends = [Message(each.to - 1, each) for each in by_receiver(self._sent_messages(member))]
+        reports = [self._report(_answered(self.id, response.id, response.answer)) for response in responses]
+        sends = [Message(message.to - 1, message) for message in by_receiver(self._sent_messages(member))]
         exported = member.export(NOW_MS)
         exported = exported._replace(node=canonical(exported.node, SMALL))
-        said = (labels.APPLIED,) * bool(applied) + (labels.ANSWERED,) * bool(answers)
-        return Step(state._replace(member=exported), (*applied, *answers, *sends), (label, *said))
+        step_labels = [label]
+        if applied:
+            step_labels.append(labels.APPLIED)
+        if reports:
+            step_labels.append(labels.ANSWERED)
+        return Step(state._replace(member=exported), (*applied, *reports, *sends), tuple(step_labels))
 
     def _sent_messages(self, member: Member) -> Iterator[RaftMessage]:
-        for each in member.take_messages():
-            if isinstance(each, RaftMessage) and not (each.to == 1 and 0 < self.unheard <= each.term):
-                yield each
+        for message in member.take_messages():
+            if isinstance(message, RaftMessage):
+                is_lost = message.to == 1 and 0 < self.unheard <= message.term
+                if not is_lost:
+                    yield message
 
     def _report(self, body: Applied | Answered) -> Message:
         return Message(self.client, body, synchronous=True)
 
 
 def first_id(member: int, boot: int) -> int:
-    """The first id of a member's requests. No two members and no two starts share ids (etcd pkg/idutil)."""
+    """Return the first id of a member's requests. No two members and no two starts share ids (etcd pkg/idutil)."""
     return (member << 24) + (boot << 16)
 
 
@@ -218,5 +233,5 @@ def _request(entry: Entry) -> InternalRaftRequest | None:
     return decode_request(entry.data) if entry.type is EntryType.EntryNormal and entry.data else None
 
 
-def _answered(member: int, id_: int, answer: object) -> Answered:
-    return Answered(member, id_, None if isinstance(answer, StoreError) else answer)  # type: ignore[arg-type]
+def _answered(member: int, id_: int, response: object) -> Answered:
+    return Answered(member, id_, None if isinstance(response, StoreError) else response)  # type: ignore[arg-type]

@@ -1,4 +1,9 @@
-"""The etcd system to explore: the cluster's size, budgets, options and the properties checked."""
+"""Assembles the model of an etcd cluster for `kubeproof explore`, from the sizes and options of a scenario.
+
+`model` bootstraps the members (prepare.py), wraps each as a component (member.py), adds the client (client.py), and selects the
+properties (properties.py). A *budget* limits how often an event, such as a crash, may happen on one path. The package's
+docstring lists the events and the abstractions.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +37,7 @@ from kubeproof.impl.raft.bugs import Bugs as RaftBugs
 from kubeproof.impl.raft.types import Message as RaftMessage
 
 NEVER = 10_000
+"""A snapshot count that no exploration reaches."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,16 +50,16 @@ class EtcdSystem:
     budgets: frozenset[str]
 
     def initial(self) -> tuple[Local, ...]:
-        """A cluster with a leader, and a client without requests."""
+        """Return the initial states: a cluster with a leader, and the client."""
         return self.first
 
     def events(self, component: int, state: Local) -> Iterator[Event]:
-        """The events of a member or of the client."""
-        who = self.client if component == len(self.members) else self.members[component]
-        return (event for event in who.events(state) if self.budgets.issuperset(budgets_of(event.costs)))
+        """Return the events of a member or of the client."""
+        actor = self.client if component == len(self.members) else self.members[component]
+        return (event for event in actor.events(state) if self.budgets.issuperset(budgets_of(event.costs)))
 
     def step(self, component: int, state: Local, event: Event) -> Step | None:
-        """Apply an event. None if it is disabled."""
+        """Apply an event. Returns None if it is disabled."""
         if component == len(self.members):
             return self.client.step(state, event)
         return self.members[component].step(state, event)
@@ -86,7 +92,7 @@ def model(
     serves_at_once: bool = False,
     bugs: Collection[str] = (),
 ) -> Model:
-    """Build the model: a cluster whose first member leads term 2. The last `learners` have been added and do not know it yet.
+    """Build a cluster whose first member is the leader of term 2. The last `learners` have been added and do not know it yet.
 
     - Clients put a key at a leader, or at any member with `forwards`, and read all keys at any member. `proposals` and `reads`
       are budgets, as is `read_retries`: a member requests a read index from Raft again.
@@ -96,7 +102,7 @@ def model(
     - `crashes` and `defragments` are budgets. For the last `stepwise` members each phase of a Ready and each entry is a separate
       event, their backends commit at any moment, and only they crash.
     - The log is compacted after `snapshot_count` entries, with none kept (0: never). Up to `reports` snapshots fail in transit.
-    - A restarted member serves clients once it has published itself, or at once with `serves_at_once`.
+    - A restarted member serves clients once it has published itself, or immediately with `serves_at_once`.
 
     Raises InvalidInput if the settings contradict each other.
     """
@@ -120,23 +126,41 @@ def model(
         HEARTBEATS: heartbeats,
         REPORTS: reports,
     }
+    components = tuple(
+        MemberComponent(
+            id_,
+            options,
+            client=members,
+            stepwise=id_ > members - stepwise,
+            terms=terms if id_ in may_campaign else 0,
+            crashes=id_ > members - (stepwise or members),
+            forwards=forwards,
+            unheard=3 if unaware else 0,
+            serves_at_once=serves_at_once,
+        )
+        for id_ in ids
+    )
+    if unaware:
+        client_component = ClientComponent(base, writes_at=tuple(voters)[-1:], reads_at=(1,))
+    else:
+        client_component = ClientComponent(base, writes_at=tuple(voters), reads_at=tuple(voters))
+    expected_labels = [labels.ASKED, labels.APPLIED, labels.ANSWERED]
+    witnesses = []
+    if stepwise == members:
+        witnesses.append(properties.AN_UNSYNCED_WRITE)
+    if crashes:
+        witnesses.append(properties.A_REPLAY)
+        expected_labels.append(labels.CRASHED)
+    if len(voters) > 1 and terms > 2:
+        witnesses.append(properties.A_DEPOSED_LEADER)
+    if learners:
+        witnesses.append(properties.A_SNAPSHOT)
+    if snapshot_count:
+        witnesses.append(properties.A_CUT_LOG)
     return Model(
         EtcdSystem(
-            tuple(
-                MemberComponent(
-                    id_,
-                    options,
-                    members,
-                    id_ > members - stepwise,
-                    terms if id_ in may_campaign else 0,
-                    id_ > members - (stepwise or members),
-                    forwards,
-                    3 * unaware,
-                    serves_at_once,
-                )
-                for id_ in ids
-            ),
-            ClientComponent(base, tuple(voters)[-1:], (1,)) if unaware else ClientComponent(base, tuple(voters), tuple(voters)),
+            components,
+            client_component,
             (*map(_local, started), client),
             frozenset(name for name, budget in budgets.items() if budget),
         ),
@@ -144,14 +168,8 @@ def model(
         messages_max=messages,
         budgets=budgets,
         always=properties.always(options, base, alone=members == 1),
-        sometimes=(
-            *((properties.AN_UNSYNCED_WRITE,) if stepwise == members else ()),
-            *((properties.A_REPLAY,) if crashes else ()),
-            *((properties.A_DEPOSED_LEADER,) if len(voters) > 1 and terms > 2 else ()),
-            *((properties.A_SNAPSHOT,) if learners else ()),
-            *((properties.A_CUT_LOG,) if snapshot_count else ()),
-        ),
-        labels=(labels.ASKED, labels.APPLIED, labels.ANSWERED, *((labels.CRASHED,) if crashes else ())),
+        sometimes=tuple(witnesses),
+        labels=tuple(expected_labels),
         describe=describe,
         bounds={"terms": terms},
         set_by={MESSAGES: "messages"},
@@ -159,12 +177,12 @@ def model(
 
 
 def describe(value: object) -> str:
-    """A description of a local state or a message."""
+    """Describe a local state or a message."""
     return describe_raft(value) if isinstance(value, RaftMessage) else str(value)
 
 
 def _unanswered_read(member: Member) -> Waiting:
-    """A client's pending read whose request for a read index was lost."""
+    """Start a read at a member, and drop its request for a read index, so that the read stays pending."""
     id_ = member.ask(ALL, NOW_MS)
     member.settle(NOW_MS)
     member.take_messages()

@@ -1,4 +1,8 @@
-"""The first state of a search: a bootstrapped cluster whose first member leads."""
+"""Builds the initial state of the explored etcd cluster: bootstrapped, with member 1 elected as leader.
+
+The members' own code runs here once, with all messages delivered in order. So the search (model.py) spends no states on the
+interleavings of bootstrapping and of the first election.
+"""
 
 from __future__ import annotations
 
@@ -13,20 +17,20 @@ from kubeproof.impl.raft.types import Message
 
 
 def prepared(options: MemberOptions, voters: int, learners: int) -> list[Member]:
-    """Members 1, 2, ... with member 1 as leader, and all entries applied and committed to the backends.
+    """Return the members 1, 2, ..., with member 1 as leader, and all entries applied and committed to the backends.
 
     Learners come last. They have been added but have not received anything: their disks are empty.
     """
     cluster = [ClusterMember(id_, f"m{id_}", (f"m{id_}",)) for id_ in range(1, voters + learners + 1)]
-    members = [Member(each.id, options, Disk(), lambda ticks: ticks, first_id=first_id(each.id, 1)) for each in cluster]
+    members = [Member(peer.id, options, Disk(), lambda ticks: ticks, first_id=first_id(peer.id, 1)) for peer in cluster]
     for member in members[:voters]:
         member.bootstrap(cluster[:voters])
     _settle(members[:voters])
     members[0].node.campaign()
     _settle(members[:voters])
-    for each in cluster[voters:]:
-        context = encode(ConfChangeContext(each._replace(is_learner=True)))
-        members[0].propose_conf_change(ConfChange(ConfChangeType.ConfChangeAddLearnerNode, each.id, context))
+    for learner in cluster[voters:]:
+        context = encode(ConfChangeContext(learner._replace(is_learner=True)))
+        members[0].propose_conf_change(ConfChange(ConfChangeType.ConfChangeAddLearnerNode, learner.id, context))
         _settle(members[:voters])
     for member in members:
         member.server.kv.backend.commit()

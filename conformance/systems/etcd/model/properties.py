@@ -1,4 +1,11 @@
-"""Properties of members, compared with the history of all applied entries (systems/store/model/history.py)."""
+"""The invariants of the explored etcd cluster, and the situations that an exploration must reach.
+
+The client component (client.py) knows all entries that any member has applied. A separate, simple model of the store
+(systems/store/model/history.py) says what these must produce, and each member's real store is compared with that. A property of
+two components is called with every pair of local states, and is true for the pairs that it is not about.
+
+The *witnesses* at the end guard against a vacuous pass: for example, some restart must really replay the log.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +26,7 @@ def has_not_panicked(state: Local) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Promise:
-    """No report to the client contradicts an earlier one."""
+    """The invariant that the client has not detected a violation of the property `id`."""
 
     id: str
 
@@ -61,7 +68,7 @@ class Comparison:
         return hash_kv(self._server(one).store) == hash_kv(self._server(other).store)
 
     def _pair(self, one: Local, other: Local) -> tuple[Running, History] | None:
-        """A member and the history of its entries. None for other components."""
+        """Return a member with the expected history of its entries, or None unless these are a member and the client."""
         if isinstance(one, Running) and isinstance(other, Client):
             return one, made(other, one.applied - self.base)
         return None
@@ -71,14 +78,12 @@ class Comparison:
 
 
 def always(options: MemberOptions, base: int, *, alone: bool) -> tuple[Property, ...]:
-    """All properties.
+    """Return all invariants.
 
-    In a cluster of one, an acknowledged write must be in that member's log; otherwise in the logs of a quorum.
+    Durability is checked only if the member is `alone`. In a larger cluster, a write need only be in the logs of a quorum.
     """
-    asking = Comparison(options, base)
-    durable = Property("acknowledged_writes_are_durable", "Every acknowledged write survives a crash.", asking.is_durable, 2)
-    return (
-        *((durable,) if alone else ()),
+    comparison = Comparison(options, base)
+    invariants = (
         Property("no_panic", "No member panics.", has_not_panicked),
         Property(
             "acknowledged_writes_survive", "An applied entry is never replaced.", Promise("acknowledged_writes_survive").holds
@@ -92,10 +97,14 @@ def always(options: MemberOptions, base: int, *, alone: bool) -> tuple[Property,
         Property(
             "reads_what_was_written", "A read returns the contents of its revision.", Promise("reads_what_was_written").holds
         ),
-        Property("applied_once", "The revision is that of the entries up to the consistent index.", asking.applies_once, 2),
-        Property("has_what_was_written", "The store contains the result of these entries.", asking.has_written, 2),
-        Property("members_agree", "Members with the same consistent index have the same hash.", asking.agree, 2),
+        Property("applied_once", "The revision is that of the entries up to the consistent index.", comparison.applies_once, 2),
+        Property("has_what_was_written", "The store contains the result of these entries.", comparison.has_written, 2),
+        Property("members_agree", "Members with the same consistent index have the same hash.", comparison.agree, 2),
     )
+    if not alone:
+        return invariants
+    durable = Property("acknowledged_writes_are_durable", "Every acknowledged write survives a crash.", comparison.is_durable, 2)
+    return (durable, *invariants)
 
 
 def unsynced(one: Local, other: Local) -> bool:
@@ -121,7 +130,7 @@ def has_snapshot(state: Local) -> bool:
 
 
 def cut(state: Local) -> bool:
-    """A log begins after a snapshot."""
+    """A log starts after a snapshot."""
     return isinstance(state, Running) and state.member.wal.synced.snapshot.index > 0
 
 

@@ -1,4 +1,8 @@
-"""The seeds at which a simulated cluster of etcd shows each documented bug (docs/reference/bugs.md)."""
+"""For each documented bug of etcd, the seed and the faults with which `kubeproof simulate etcd` reproduces it.
+
+These bugs can be injected into the reference (docs/reference/bugs.md). The table is the evidence that the simulation and its
+checks would find them. Any change to the simulation's random draws can make a seed obsolete.
+"""
 
 from __future__ import annotations
 
@@ -6,9 +10,9 @@ from typing import NamedTuple
 
 
 class Found(NamedTuple):
-    """With the bug, the seed violates the property; without it, everything holds. Seeds change with all that changes Runs.
+    """A reproduction: with the bug, the seed violates the property, and without it everything holds.
 
-    A bug that shows only together with `others` violates a property that these alone do not.
+    A bug that occurs only together with `others` violates a property that these alone do not.
     """
 
     bug: str

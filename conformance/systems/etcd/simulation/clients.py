@@ -1,4 +1,11 @@
-"""Clients of simulated members that send requests: random ones, or those that keep a lease."""
+"""The clients that generate the load in a simulated etcd cluster.
+
+A `Client` sends random requests (requests.py), and a `Holder` keeps one lease close to its expiry. Both fail over to the next
+member when theirs does not respond, and stop in the final, *calm* phase of the simulation.
+
+Most responses are checked later, in the recorded history. Two properties are checked here: no put succeeds during the alarm
+NOSPACE (`quota_kept`), and a lease that is never renewed runs down (`lease_runs_down`).
+"""
 
 from __future__ import annotations
 
@@ -19,21 +26,23 @@ from kubeproof.impl.store.requests import (
 )
 
 REQUEST_MS = 10, 300
-"""The time between an answer and the next request."""
+"""The range of times between a response and the next request."""
 RETRY_MS = 200
-"""The time after which a client asks again that no member could answer."""
+"""The time after which a client retries if no member is running."""
 LOOK_MS = 1000
-"""The time between two looks at a lease that nobody renews."""
-LONG_TTL_S, LATE_TTL_S = 90, 12
-"""The times to live of a lease that nobody renews, and of those that are renewed late."""
+"""The interval at which a lease that is never renewed is polled."""
+LONG_TTL_S = 90
+"""The time to live of a lease that is never renewed."""
+LATE_TTL_S = 12
+"""The time to live of a lease that is renewed late."""
 LATE_MS = 5000, 10_500
 """The time after which a lease is renewed late."""
 BACK_S = 20
-"""A lease may get back less than this of its time from a new leader: that since its last checkpoint, and an election timeout."""
+"""A new leader may add less than this to a lease: the time since its last checkpoint, and an election timeout."""
 
 
 class Client:
-    """Sends one request after the other, to one member until it does not answer. It ends when it is calm."""
+    """Sends one request at a time, always to the same member until an outcome is unknown."""
 
     def __init__(self, members: Members, number: int) -> None:
         self.is_calm = False
@@ -45,32 +54,33 @@ class Client:
 
     def _ask(self) -> None:
         members = self._members
-        place = members.running(self._place)
-        if self.is_calm or place is None:
+        index = members.running(self._place)
+        if self.is_calm or index is None:
             members.world.after(RETRY_MS, self._ask)
             return
-        self._place, request = place, self._requests.next()
-        members.ask(place, request, partial(self._answered, request, members.is_full))
+        self._place = index
+        request = self._requests.next()
+        members.ask(index, request, partial(self._answered, request, members.is_full))
 
-    def _answered(self, request: Request, was_full: bool, answer: Response | StoreError) -> None:
+    def _answered(self, request: Request, was_full: bool, response: Response | StoreError) -> None:
         members = self._members
         if was_full and members.is_full:
             members.checked.add("quota_kept")
-        if not isinstance(answer, StoreError):
-            self._requests.learn(answer)
-            if was_full and members.is_full and _has_put(answer):
+        if not isinstance(response, StoreError):
+            self._requests.learn(response)
+            if was_full and members.is_full and _has_put(response):
                 members.broken.append(("quota_kept", f"{type(request).__name__} has written a key in spite of the alarm NOSPACE"))
-        elif answer.code in UNKNOWN_OUTCOMES:
+        elif response.code in UNKNOWN_OUTCOMES:
             self._place += 1
         members.world.after(self._stream.between(*REQUEST_MS), self._ask)
 
 
-def _has_put(answer: object) -> bool:
-    return isinstance(answer, PutResponse) or (isinstance(answer, TxnResponse) and any(map(_has_put, answer.responses)))
+def _has_put(response: object) -> bool:
+    return isinstance(response, PutResponse) or (isinstance(response, TxnResponse) and any(map(_has_put, response.responses)))
 
 
 class Holder:
-    """Has a lease without keys. It renews it as late as it can, or never, and asks how long it lives."""
+    """Holds a lease without keys. It either `renews` it as late as it can, or only polls its time to live."""
 
     def __init__(self, members: Members, number: int, *, renews: bool) -> None:
         self.is_calm = False
@@ -80,7 +90,7 @@ class Holder:
         self._stream = members.world.stream(f"holder-{number}")
         self._id = 1_000_000_000 * (number + 1)
         self._left_s = 0
-        """The time to live of the lease when it was last seen."""
+        """The time to live in the latest response."""
         self._wait()
 
     def _wait(self) -> None:
@@ -88,27 +98,27 @@ class Holder:
         self._members.world.after(wait_ms, self._ask)
 
     def _ask(self) -> None:
-        place = self._members.running(self._place)
+        index = self._members.running(self._place)
         if self.is_calm:
             return
-        if place is None:
+        if index is None:
             self._wait()
             return
-        self._place = place
+        self._place = index
         if not self._left_s:
             self._id += 1
-            self._members.ask(place, LeaseGrantRequest(LATE_TTL_S if self._renews else LONG_TTL_S, self._id), self._answered)
+            self._members.ask(index, LeaseGrantRequest(LATE_TTL_S if self._renews else LONG_TTL_S, self._id), self._answered)
         elif self._renews:
-            self._members.ask(place, LeaseKeepAliveRequest(self._id), self._answered)
+            self._members.ask(index, LeaseKeepAliveRequest(self._id), self._answered)
         else:
-            self._members.ask(place, LeaseTimeToLiveRequest(self._id), self._answered)
+            self._members.ask(index, LeaseTimeToLiveRequest(self._id), self._answered)
 
-    def _answered(self, answer: Response | StoreError) -> None:
-        if isinstance(answer, StoreError):
+    def _answered(self, response: Response | StoreError) -> None:
+        if isinstance(response, StoreError):
             self._place += 1
         else:
-            left_s = max(0, getattr(answer, "ttl", 0))
-            if isinstance(answer, LeaseTimeToLiveResponse):
+            left_s = max(0, getattr(response, "ttl", 0))
+            if isinstance(response, LeaseTimeToLiveResponse):
                 self._members.checked.add("lease_runs_down")
                 if left_s > self._left_s + BACK_S:
                     reason = f"lease {self._id} had {self._left_s} s to live, then {left_s} s, although no client had renewed it"

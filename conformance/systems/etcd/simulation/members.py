@@ -1,4 +1,8 @@
-"""The members of a simulated cluster, as those who use it reach them."""
+"""The clients' shared connection to a simulated etcd cluster.
+
+Clients, watchers and the administrator use it to find a running member, and to send requests that are recorded for the history
+checker. It also holds what they know together, such as the last compaction, and the violations that they notice themselves.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ Then = Callable[[Response | StoreError], object]
 
 @dataclass(slots=True)
 class Members:
-    """The members, each with the port at which it answers."""
+    """The members, each with the port at which it serves clients."""
 
     world: World
     processes: Sequence[EtcdProcess]
@@ -27,27 +31,30 @@ class Members:
     compacted: int = 1
     """The revision of the last compaction: the first from which one can watch."""
     is_full: bool = False
-    """Whether the operator has seen the alarm NOSPACE, and has not disarmed it since."""
+    """Whether the administrator has observed the alarm NOSPACE, and has not disarmed it since."""
     checked: set[str] = field(default_factory=set)
     """The properties that a client has had the occasion to check."""
     broken: list[tuple[str, str]] = field(default_factory=list)
-    """The properties that the recording cannot show, but its clients have seen violated, with the reason."""
+    """The violations that clients have observed but the trace cannot reveal, as pairs of a property and a reason."""
 
     def running(self, first: int) -> int | None:
-        """The number of the next member that runs, beginning with the first one, if there is any."""
+        """Return the index of the next running member, round-robin from `first`, or None if all are down."""
         count = len(self.ports)
-        order = (each % count for each in range(first, first + count))
-        return next((each for each in order if self.processes[each].is_running and self.ports[each].is_running), None)
+        for offset in range(count):
+            index = (first + offset) % count
+            if self.processes[index].is_running and self.ports[index].is_running:
+                return index
+        return None
 
-    def ask(self, place: int, request: Request, then: Then) -> None:
-        """Send a request to a member, and record it."""
-        port = self.ports[place]
+    def ask(self, index: int, request: Request, then: Then) -> None:
+        """Send a request to a member, record it with its response, and pass that to `then`."""
+        port = self.ports[index]
         client = self.recording.invoke(port.name, request)
 
-        def answered(answer: Response | StoreError) -> None:
-            self.recording.returned(request, client, answer)
-            if isinstance(request, CompactionRequest) and not isinstance(answer, StoreError):
+        def answered(response: Response | StoreError) -> None:
+            self.recording.returned(request, client, response)
+            if isinstance(request, CompactionRequest) and not isinstance(response, StoreError):
                 self.compacted = max(self.compacted, request.revision)
-            then(answer)
+            then(response)
 
         port.ask(request, answered)

@@ -1,4 +1,8 @@
-"""Those who maintain simulated members."""
+"""The administrator of a simulated etcd cluster, who does maintenance while clients and faults are active.
+
+At random it defragments a member, transfers the leadership, or adds, updates and removes a learner. It also polls for the alarm
+NOSPACE, and then compacts, defragments and disarms it. Some documented bugs of etcd occur only during such operations.
+"""
 
 from __future__ import annotations
 
@@ -30,27 +34,25 @@ from kubeproof.impl.store.requests import CompactionRequest
 OPERATOR_MS = 200, 1500
 """The time between two tasks."""
 ALARM_MS = 3000
-"""The time between two looks for alarms."""
-DEFRAGMENT_MS, DISARM_MS = 500, 2000
+"""The interval at which alarms are polled."""
+DEFRAGMENT_MS = 500
+DISARM_MS = 2000
 """The times after a compaction at which the space is released, and alarms are disarmed."""
-WRONG_URLS, URLS = ("https://etcd-new:2379",), ("https://etcd-new:2380",)
-"""The peer URLs of a learner that is added, before and after its operator has noticed the mistake."""
+WRONG_URLS = ("https://etcd-new:2379",)
+URLS = ("https://etcd-new:2380",)
+"""The peer URLs of a new learner, before and after the administrator has noticed the mistake."""
 
 
 class Operator:
-    """Maintains the members until it is calm: one random task after the other, and what alarms require."""
+    """Runs one random task after the other, and handles alarms, until the simulation sets `is_calm`."""
 
     def __init__(self, members: Members) -> None:
         self.is_calm = False
         self._members = members
         self._stream = members.world.stream("operator")
         self._disarming = self._disarmed = 0
-        """The requests to disarm an alarm, and those that have an answer. The others may still be carried out."""
-        self._tasks: list[Callable[[], None]] = [
-            task
-            for weight, task in ((5, self._defragment), (5, self._move_leader), (2, self._change_learner))
-            for _ in range(weight)
-        ]
+        """The numbers of requests to disarm an alarm, and of those that have succeeded. The others may still take effect."""
+        self._tasks: list[Callable[[], None]] = [self._defragment] * 5 + [self._move_leader] * 5 + [self._change_learner] * 2
         self._wait()
         self._look_for_alarms()
 
@@ -63,21 +65,21 @@ class Operator:
             self._wait()
 
     def _ask(self, request: Request, then: Then) -> None:
-        """Ask any member that runs."""
+        """Send a request to any running member."""
         members = self._members
-        place = members.running(self._stream.below(len(members.ports)))
-        if place is not None:
-            members.ask(place, request, then)
+        index = members.running(self._stream.below(len(members.ports)))
+        if index is not None:
+            members.ask(index, request, then)
 
     def _defragment(self) -> None:
         self._ask(DefragmentRequest(), _ignore)
 
     def _move_leader(self) -> None:
-        """Only the leader can transfer its leadership."""
+        """Request a transfer of the leadership. It succeeds only if the request happens to reach the leader."""
         self._ask(MoveLeaderRequest(self._stream.choose(self._members.processes).id), _ignore)
 
     def _compact(self) -> None:
-        """Forget everything before the current revision."""
+        """Compact everything before the current revision."""
         self._ask(StatusRequest(), self._compact_at)
 
     def _compact_at(self, status: Response | StoreError) -> None:
@@ -92,15 +94,16 @@ class Operator:
             self._ask(request, partial(self._free_space, self._disarming))
             self._members.world.after(ALARM_MS, self._look_for_alarms)
 
-    def _free_space(self, before: int, answer: Response | StoreError) -> None:
+    def _free_space(self, before: int, response: Response | StoreError) -> None:
         """If there are alarms, compact, defragment all members, and disarm them. `before` is `_disarming` at the request."""
         members = self._members
-        if isinstance(answer, AlarmResponse) and answer.alarms and not members.is_full:
+        if isinstance(response, AlarmResponse) and response.alarms and not members.is_full:
+            # The alarm is certain to be still raised only if no request to disarm it was sent meanwhile, or is in flight.
             members.is_full = before == self._disarming == self._disarmed
             self._compact()
-            for place in range(len(members.ports)):
-                members.world.after(DEFRAGMENT_MS, members.ask, place, DefragmentRequest(), _ignore)
-            members.world.after(DISARM_MS, self._disarm, answer.alarms)
+            for index in range(len(members.ports)):
+                members.world.after(DEFRAGMENT_MS, members.ask, index, DefragmentRequest(), _ignore)
+            members.world.after(DISARM_MS, self._disarm, response.alarms)
 
     def _disarm(self, alarms: Sequence[AlarmMember]) -> None:
         self._members.is_full = False
@@ -108,8 +111,9 @@ class Operator:
         for alarm in alarms:
             self._ask(AlarmRequest(AlarmAction.DEACTIVATE, *alarm), self._count_disarmed)
 
-    def _count_disarmed(self, answer: Response | StoreError) -> None:
-        self._disarmed += not isinstance(answer, StoreError)
+    def _count_disarmed(self, response: Response | StoreError) -> None:
+        if not isinstance(response, StoreError):
+            self._disarmed += 1
 
     # ---- membership
 
@@ -117,17 +121,17 @@ class Operator:
         """Add a learner with a wrong URL, correct it, or remove the learner, which has never started."""
         self._ask(MemberListRequest(linearizable=True), self._next_change)
 
-    def _next_change(self, answer: Response | StoreError) -> None:
-        if not isinstance(answer, MembersResponse):
+    def _next_change(self, response: Response | StoreError) -> None:
+        if not isinstance(response, MembersResponse):
             return
-        new = next((each for each in answer.members if not each.is_started), None)
-        if new is None:
+        learner = next((member for member in response.members if not member.is_started), None)
+        if learner is None:
             self._ask(MemberAddRequest(WRONG_URLS, is_learner=True), _ignore)
-        elif new.peer_urls == WRONG_URLS:
-            self._ask(MemberUpdateRequest(new.id, URLS), _ignore)
+        elif learner.peer_urls == WRONG_URLS:
+            self._ask(MemberUpdateRequest(learner.id, URLS), _ignore)
         else:
-            self._ask(MemberRemoveRequest(new.id), _ignore)
+            self._ask(MemberRemoveRequest(learner.id), _ignore)
 
 
-def _ignore(_answer: Response | StoreError) -> None:
-    """The task comes again."""
+def _ignore(_response: Response | StoreError) -> None:
+    """Ignore the outcome of a task, which will be tried again anyway."""

@@ -1,4 +1,8 @@
-"""The parameters of a simulated cluster of etcd, as users give them and as the header of a Run has them."""
+"""The parameters of `kubeproof simulate etcd`: the number of members, the seed, the faults and the injected bugs.
+
+They determine a simulation completely. They are stored in the header of its Run, from which `kubeproof replay` repeats it. Both
+the command line and the header are validated here.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from kubeproof.impl.store import KNOWN_BUGS as STORE_BUGS
 ALL = "all"
 LEADER_PAUSE = "leader_pause"
 LEFT_OUT = "late_messages", LEADER_PAUSE
-"""These are not among `all`: they help to find some bugs sooner."""
+"""These faults are not included in `all`. They help to find some bugs sooner."""
 FAULTS = (
     "crash",
     "machine_crash",
@@ -28,7 +32,7 @@ FAULTS = (
     "clock_rate",
     *LEFT_OUT,
 )
-"""Those of control planes (control_plane/faults.py) that members of etcd can have."""
+"""The faults of control planes (control_plane/faults.py) that apply to members of etcd."""
 MEMBERS_MAX = 7
 
 
@@ -36,26 +40,28 @@ class Plan(NamedTuple):
     """All that a Run depends on."""
 
     nodes: int = 3
-    """The members."""
+    """The number of members."""
     seed: int = 1
     faults: tuple[str, ...] = ()
     bugs: tuple[str, ...] = ()
 
     def options(self) -> dict[str, Any]:
-        """The options of the header."""
+        """Return the options for the header of the Run."""
         return {"simulation": "etcd", **self._asdict()}
 
 
 def plan_of(nodes: int = 3, seed: int = 1, faults: Collection[str] = (), bugs: Collection[str] = ()) -> Plan:
-    """Check the parameters. Raises InvalidInput."""
-    for name, value, least, most in (("--nodes", nodes, 1, MEMBERS_MAX), ("--seed", seed, 0, SEED_MAX)):
-        require_between(name, value, least, most)
-    names = {*FAULTS} - {*LEFT_OUT} | {*faults} - {ALL} if ALL in faults else faults
+    """Validate the parameters, and return them as a plan. Raises InvalidInput."""
+    require_between("--nodes", nodes, 1, MEMBERS_MAX)
+    require_between("--seed", seed, 0, SEED_MAX)
+    names = faults
+    if ALL in faults:
+        names = ({*FAULTS} - {*LEFT_OUT}) | ({*faults} - {ALL})
     require_known("--faults", names, FAULTS)
     require_known("--bug", bugs, sorted({**STORE_BUGS, **ETCD_BUGS, **RAFT_BUGS}))
     return Plan(nodes, seed, tuple(name for name in FAULTS if name in names), tuple(sorted(bugs)))
 
 
 def plan_from(options: Mapping[str, Any]) -> Plan:
-    """The plan in the header of a Run. Raises InvalidInput."""
+    """Return the plan in the header of a Run. Raises InvalidInput."""
     return plan_of(**read_plan(Plan, options)._asdict())

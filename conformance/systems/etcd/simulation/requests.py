@@ -1,4 +1,9 @@
-"""The requests of a client of etcd, as its stream of random choices and the answers have it."""
+"""Generates the random requests of one client of a simulated etcd cluster (clients.py).
+
+It is a weighted mix of puts, deletes, reads, transactions, compactions and operations on leases. There are few keys, so that
+clients conflict, and every written value is unique, so that the checker can tell which write a read has returned. The mix
+favours edge cases at which etcd has had bugs, such as a compaction exactly at the revision of a deletion.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ RECENT = 20
 
 
 class Requests:
-    """Writes values that nobody has written before, and uses only leases of its own."""
+    """The generator of one client. It writes unique values, and uses only the leases that it was granted."""
 
     def __init__(self, stream: Stream, client: int) -> None:
         self._stream = stream
@@ -61,17 +66,17 @@ class Requests:
         ]
 
     def next(self) -> Request:
-        """The next request."""
+        """Draw the next request."""
         return self._stream.choose(self._kinds)()
 
-    def learn(self, answer: Response) -> None:
-        """Keep the current revision and the leases from an answer."""
-        header = getattr(answer, "header", None)
+    def learn(self, response: Response) -> None:
+        """Note the current revision, a deletion or a new lease from a response."""
+        header = getattr(response, "header", None)
         self._revision = max(self._revision, header.revision if header else 0)
-        if header and _has_deleted(answer):
+        if header and _has_deleted(response):
             self._deleted = header.revision
-        if isinstance(answer, LeaseGrantResponse):
-            self._leases.append(answer.id)
+        if isinstance(response, LeaseGrantResponse):
+            self._leases.append(response.id)
 
     # ---- parts
 
@@ -83,29 +88,31 @@ class Requests:
         return b"%d-%d" % (self._client, self._count)
 
     def _lease(self) -> int:
-        """One of the last leases that were not revoked. An older one may have expired long ago."""
+        """Draw one of the last leases that were not revoked. An older one may have expired long ago."""
         return self._stream.choose(self._leases[-2:]) if self._leases else 0
 
     def _past(self) -> int:
         return max(1, self._revision - self._stream.below(RECENT))
 
     def _span(self) -> tuple[bytes, bytes]:
-        """A range of keys, or all from one on."""
+        """Draw a bounded range of keys, or an open one."""
         return (self._key(), FROM_KEY) if self._stream.chance(0.5) else (KEYS[0], KEYS[-1])
 
     # ---- requests
 
     def _put(self) -> PutRequest:
-        """With a lease often to a key that goes only with it, as locks do."""
+        """Draw a put. One with a lease often writes a key of that lease alone, as locks do."""
         lease = self._lease() if self._stream.chance(0.3) else 0
         key = b"lock-%d" % lease if lease and self._stream.chance(0.6) else self._key()
         return PutRequest(key, self._value(), lease, prev_kv=self._stream.chance(0.3))
 
     def _delete(self) -> DeleteRangeRequest:
-        return DeleteRangeRequest(*(self._span() if self._stream.chance(0.2) else (self._key(),)))
+        if self._stream.chance(0.2):
+            return DeleteRangeRequest(*self._span())
+        return DeleteRangeRequest(self._key())
 
     def _range(self) -> RangeRequest:
-        """A read of a key or several, of the newest state or the past."""
+        """Draw a read of one key or several, at the latest revision or a past one."""
         key, end = self._span() if self._stream.chance(0.5) else (self._key(), b"")
         request = RangeRequest(key, end, serializable=self._stream.chance(0.2), keys_only=self._stream.chance(0.1))
         if self._stream.chance(0.2):
@@ -115,7 +122,7 @@ class Requests:
         return request._replace(revision=self._past()) if self._stream.chance(0.2) else request
 
     def _txn(self) -> TxnRequest:
-        """A write that expects a key to be unchanged, or several operations, not all of which go together."""
+        """Draw a compare-and-swap, or several operations, which may be an invalid combination."""
         key = self._key()
         compare = Compare(target=CompareTarget.MOD, key=key, mod_revision=self._past())
         if self._stream.chance(0.5):
@@ -135,12 +142,12 @@ class Requests:
         return self._put()
 
     def _compact(self) -> CompactionRequest:
-        """Often at the revision of a deletion, which is the first that watches can still show."""
+        """Draw a compaction, often at the revision of a deletion, which watches must then still be able to deliver."""
         revision = self._deleted if self._deleted and self._stream.chance(0.8) else self._past()
         return CompactionRequest(revision, physical=self._stream.chance(0.5))
 
     def _grant(self) -> LeaseGrantRequest:
-        """With an id, so that a repetition after a lost answer has no effect."""
+        """Draw a grant. It has an id, so that repeating it after a lost response has no effect."""
         self._count += 1
         return LeaseGrantRequest(self._stream.between(*TTL_S), 1_000_000 * (self._client + 1) + self._count)
 
@@ -154,7 +161,7 @@ class Requests:
         return LeaseTimeToLiveRequest(self._lease(), keys=True) if self._leases else self._grant()
 
 
-def _has_deleted(answer: object) -> bool:
-    if isinstance(answer, TxnResponse):
-        return any(map(_has_deleted, answer.responses))
-    return isinstance(answer, DeleteRangeResponse) and answer.deleted > 0
+def _has_deleted(response: object) -> bool:
+    if isinstance(response, TxnResponse):
+        return any(map(_has_deleted, response.responses))
+    return isinstance(response, DeleteRangeResponse) and response.deleted > 0

@@ -1,4 +1,9 @@
-"""What must be true of the members when all faults have ended and clients are calm. Each problem is a property with a reason."""
+"""The convergence checks at the end of a simulation of etcd, after all faults and requests have stopped.
+
+No member may have panicked. All must have the same contents, and a membership that agrees with Raft's. All leased keys must
+have expired, and all requests for watch progress must have a response. Unlike the checks of the clients' history, these look
+inside the members.
+"""
 
 from __future__ import annotations
 
@@ -10,18 +15,19 @@ from kubeproof.impl.etcd.member import Member
 from kubeproof.impl.store import KeyValue
 
 Problem = tuple[str, str]
+"""The id of a violated property, and the reason."""
 
 
 def ended(processes: Sequence[EtcdProcess]) -> Iterator[Problem]:
-    """The members that have ended by themselves."""
-    for each in processes:
-        if each.panics:
-            yield "members_run", f"{each.name} has crashed: {each.panics[0]}"
+    """Yield a problem for each member that has panicked."""
+    for process in processes:
+        if process.panics:
+            yield "members_run", f"{process.name} has crashed: {process.panics[0]}"
 
 
 def problems(processes: Sequence[EtcdProcess], watchers: Sequence[Watcher]) -> Iterator[Problem]:
-    """What is wrong with what members have, and with what watchers were told."""
-    members = {each.name: each.member for each in processes if each.member}
+    """Yield the problems in the final states of the members and the watchers."""
+    members = {process.name: process.member for process in processes if process.member}
     first, *others = members
     for name in others:
         if _content(members[name]) != _content(members[first]):

@@ -1,4 +1,9 @@
-"""Clients of simulated members that watch."""
+"""The watch clients of a simulated etcd cluster.
+
+Each follows all keys as an informer does, and resumes from its last revision when it reconnects. It also provokes the difficult
+cases: it moves between members, stops reading for a while, requests progress notifications, and starts further watches at past,
+just compacted and future revisions. All responses are recorded for the history checker (../histories).
+"""
 
 from __future__ import annotations
 
@@ -20,23 +25,26 @@ from kubeproof.impl.store.requests import (
 
 RETRY_MS = 200
 WATCH_MS = 300, 3000
-"""The time after which a watcher looks whether its stream has ended, and sends another request."""
-BEHIND, AHEAD = 100, 60
-"""Watches begin so many revisions before or, at every second watcher, after what it has seen."""
-MOVES, BUSY = 0.2, 0.2
-"""How often a watcher goes to the next member, or reads nothing for a while,"""
+"""The range of times after which a watcher checks whether its stream has ended, and sends another request."""
+BEHIND = 100
+AHEAD = 60
+"""New watches start up to this many revisions before the watcher's latest one or, for every second watcher, after it."""
+MOVES = 0.2
+"""The probability that a watcher moves to the next member."""
+BUSY = 0.2
+"""The probability that a watcher stops reading for a while."""
 BUSY_MS = 500, 3000
-"""and for how long."""
+"""The range of times for which it stops reading."""
 
 
 @dataclass(slots=True)
 class Watching:
-    """A stream of watches, and its part in the Run."""
+    """An open stream of watches, with its recorder."""
 
     stream: StoreStream
     recorded: RecordedStream
     last_start: int = 0
-    """The highest revision at which a watch begins. Until then, no progress is reported."""
+    """The highest revision at which a watch starts. No progress is reported until the store has reached it."""
     awaits_progress: bool = False
 
     def ask(self, request: WatchRequest) -> None:
@@ -49,7 +57,7 @@ class Watching:
         self.stream.request(request)
 
     def take(self) -> Iterator[WatchResponse]:
-        """Take the responses that have come."""
+        """Yield and record the responses that have arrived."""
         while self.stream.responses:
             response = self.stream.responses.pop(0)
             self.recorded.response(response)
@@ -59,7 +67,7 @@ class Watching:
 
 
 class Watcher:
-    """Watches all keys at one member after the other, and others from some revision on. It sees every change in the end."""
+    """A client that watches all keys at one member after the other, and opens further watches at random."""
 
     def __init__(self, members: Members, number: int) -> None:
         self._members = members
@@ -82,13 +90,13 @@ class Watcher:
             if self._random.chance(BUSY):
                 self._pause(self._watching.stream)
             self._create(self._watching)
-        elif (place := members.running(self._place)) is not None:
-            self._open(place)
+        elif (index := members.running(self._place)) is not None:
+            self._open(index)
         members.world.after(self._random.between(*WATCH_MS), self._look)
 
-    def _open(self, place: int) -> None:
-        self._place = place + 1  # for the next time
-        port = self._members.ports[place]
+    def _open(self, index: int) -> None:
+        self._place = index + 1  # for the next time
+        port = self._members.ports[index]
         self._watching = watching = Watching(port.open(self._take), self._members.recording.stream(port.name))
         watching.ask(WatchCreateRequest(b"\0", FROM_KEY, self._next_revision, prev_kv=True))
         watching.ask(WatchCreateRequest(b"\0", FROM_KEY, self._members.compacted))
@@ -100,7 +108,7 @@ class Watcher:
         self._members.world.after(self._random.between(*BUSY_MS), lambda: stream.read(is_reading=True))
 
     def _create(self, watching: Watching) -> None:
-        """Watch keys from the past or the future on, too, or only request progress."""
+        """Request progress, in half of the cases after starting another watch at a past or future revision."""
         if self._random.chance(0.5):
             start = max(1, self._next_revision + self._random.between(-BEHIND, self._ahead) - 1)
             if self._random.chance(0.4):
@@ -109,8 +117,10 @@ class Watcher:
         watching.ask(WatchProgressRequest())
 
     def _take(self) -> None:
-        """Take the responses that have come. The first watch is that of all keys."""
-        for response in self._watching.take() if self._watching else ():
+        """Track the revision from which to resume. Watch 0 is that of all keys."""
+        if not self._watching:
+            return
+        for response in self._watching.take():
             if response.watch_id == 0 and response.events:
                 self._next_revision = response.events[-1].kv.mod_revision + 1
             elif response.watch_id == 0 and response.compact_revision:
@@ -119,14 +129,14 @@ class Watcher:
                 return
 
     def request_progress(self) -> None:
-        """Request progress, and nothing more."""
+        """Request progress one last time, and stop sending other requests."""
         self._is_calm = True
         if self._watching:
             self._watching.stream.read(is_reading=True)
             self._watching.ask(WatchProgressRequest())
 
     def is_unanswered(self, revision: int) -> bool:
-        """Whether the request for progress has no answer, although all watches have reached this revision."""
+        """Return whether the request for progress has no response, although no watch starts after this revision."""
         return self._watching is not None and self._watching.awaits_progress and self._watching.last_start <= revision
 
     def end(self) -> None:

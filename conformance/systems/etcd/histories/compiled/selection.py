@@ -1,4 +1,9 @@
-"""Selects operations from a long history: all answered ones with what orders them, or those about some keys."""
+"""Compiled scans that pick operations out of a long history of etcd.
+
+Such a history is too large to turn into Python objects. To explain a violation, ../excerpt needs only a table of all revisions
+and times (`list_operations`), the few operations that touch the affected keys (`select`), and their positions in the files
+(`number_after`). records.py explains `slots`.
+"""
 
 from __future__ import annotations
 
@@ -24,38 +29,43 @@ from kubeproof.conformance.systems.etcd.histories.order import MAY_WRITE, READS,
 
 @compiled
 def list_operations(slots: Any, known: Words, operation: int, kind: int, found: Any) -> int:
-    """List the operations of a kind: the record, the revision, the rank, the call and the end. Returns their number."""
+    """Write one column of `found` for each operation of a kind: record, revision, rank, call and end. Returns their number."""
     count = 0
     while operation:
         if kind_of(slots, known, operation) == kind:
             request = slots[operation + OPERATION.request]
-            answer = slots[operation + OPERATION.answer]
+            response = slots[operation + OPERATION.answer]
             txn = slots[request + REQUEST.txn]
             rank = MAY_WRITE if slots[request + REQUEST.lease_revoke] else READS
-            if txn and has_written(slots, known, txn, slots[answer + ANSWER.txn]):
+            if txn and has_written(slots, known, txn, slots[response + ANSWER.txn]):
                 rank = WRITES
-            found[0, count], found[1, count], found[2, count] = operation, slots[answer + ANSWER.revision], rank
-            found[3, count], found[4, count] = slots[operation + OPERATION.call], slots[operation + OPERATION.end]
+            found[0, count] = operation
+            found[1, count] = slots[response + ANSWER.revision]
+            found[2, count] = rank
+            found[3, count] = slots[operation + OPERATION.call]
+            found[4, count] = slots[operation + OPERATION.end]
             count += 1
         operation = slots[operation]
     return count
 
 
 @compiled
-def number_after(slots: Any, record: int, following: int, begin: int) -> int:
-    """The number of records behind a place that precede one in its list, which begins with another."""
+def number_after(slots: Any, record: int, target: int, file_start: int) -> int:
+    """Return how many records of its file precede `target`, in the list that starts with `record`."""
     count = 0
-    while record != following:
-        count += record > begin
+    while record != target:
+        if record > file_start:
+            count += 1
         record = slots[record]
     return count
 
 
 @compiled
 def select(slots: Any, known: Words, operation: int, chosen: Any, ranks: Any, lowest: int, highest: int, found: Any) -> int:
-    """Find the operations that may read or change a chosen key, and all ends of leases. Returns their number.
+    """Find the operations that may read or change a chosen key, and all revocations of leases. Returns their number.
 
-    `chosen` marks the texts. If there are ranges, `ranks` order all keys, and the chosen ones lie between these two.
+    `chosen` marks the keys. If ranges are read, `ranks` has the sort order of all keys, and the ranks of the chosen ones are
+    from `lowest` to `highest`.
     """
     count = 0
     while operation:
@@ -90,4 +100,6 @@ def _reads(slots: Any, known: Words, wanted: int, chosen: Any, ranks: Any, lowes
     end = slots[wanted + RANGE.end]
     if slots[wanted + RANGE.revision]:
         return False
-    return ranks[start] <= highest and (end == known.end or lowest < ranks[end]) if end else chosen[start]
+    if not end:
+        return chosen[start]
+    return ranks[start] <= highest and (end == known.end or lowest < ranks[end])

@@ -1,4 +1,9 @@
-"""The keys and leases of a store, with all changes so far."""
+"""A sequential model of etcd's key-value store made of arrays, on which compiled code replays long histories.
+
+It is the fast counterpart of ../store.py. Every put and delete is appended to one table of *changes*, so watch events can be
+compared with it afterwards (watches.py). `is_right` checks the result of a read against the current state. records.py explains
+`slots`, and `words` holds the interned strings.
+"""
 
 from __future__ import annotations
 
@@ -9,15 +14,19 @@ import numpy as np
 from kubeproof.conformance.systems.etcd.histories.compiled.records import PAIR, RANGE, RESULT, VALUE, compiled
 
 KEY, REVISION, VERSION, VALUE_AT, LEASE_AT, BEFORE, SAME_LEASE = range(7)
-"""What is known of a change. A deletion has version 0. `BEFORE` is the key's last change, `SAME_LEASE` the lease's last put."""
+"""The columns of a change. A deletion has version 0. `BEFORE` is the key's previous change, `SAME_LEASE` the lease's previous
+put.
+"""
 
 
 class Store(NamedTuple):
-    """Keys are numbers of texts. Change 0 stands for none.
+    """The arrays of the store. A key is the number of an interned string, and change 0 stands for none.
 
-    `latest` has the last change of each key, `first` the first change from each revision on. `ranks` order the keys, and
-    `existing` is a Fenwick tree that counts those that exist; without ranges it is empty. `leases` are all ids in order,
-    `granted` whether each exists, and `leased` its last put.
+    - `changes` has a row for each change, and `used` their number.
+    - `latest` has the last change of each key, and `first` the first change from each revision on.
+    - `ranks` has the sort order of the keys, and `existing` is a Fenwick tree that counts those that exist. Both are empty if
+      no range is read.
+    - `leases` has all ids in order, `granted` whether each exists, and `leased` its last put.
     """
 
     changes: Any
@@ -36,7 +45,7 @@ class Store(NamedTuple):
 
 @compiled
 def change(store: Store, key: int, revision: int, value: int, lease: int, exists: bool) -> None:
-    """Put or delete a key. `lease` is the place of an id, or -1."""
+    """Put or delete a key. `lease` is an index into `store.leases`, or -1."""
     changes = store.changes
     before = store.latest[key]
     number = store.used[0]
@@ -49,20 +58,22 @@ def change(store: Store, key: int, revision: int, value: int, lease: int, exists
     changes[number, VALUE_AT] = value
     changes[number, LEASE_AT] = lease
     if lease >= 0:
-        changes[number, SAME_LEASE], store.leased[lease] = store.leased[lease], number
+        changes[number, SAME_LEASE] = store.leased[lease]
+        store.leased[lease] = number
+    # The number of existing keys changes by 1 for a creation, by -1 for a deletion, and otherwise not.
     difference = np.int64(exists) - (changes[before, VERSION] > 0)
     if difference and len(store.existing):
-        place = store.ranks[key] + 1
-        while place < len(store.existing):
-            store.existing[place] += difference
-            place += place & -place
+        node = store.ranks[key] + 1
+        while node < len(store.existing):
+            store.existing[node] += difference
+            node += node & -node
 
 
 @compiled
 def lease_of(store: Store, lease: int) -> int:
-    """The place of an id among the leases; -1 if none has it."""
-    place: Any = np.searchsorted(store.leases, lease)
-    return place if place < len(store.leases) and store.leases[place] == lease else -1
+    """Return the index of an id in `store.leases`, or -1."""
+    index: Any = np.searchsorted(store.leases, lease)
+    return index if index < len(store.leases) and store.leases[index] == lease else -1
 
 
 @compiled
@@ -85,7 +96,7 @@ def end_lease(store: Store, lease: int, revision: int) -> int:
 
 @compiled
 def is_same(slots: Any, words: Any, value: int, other: int) -> bool:
-    """Whether two values may be the same. Long ones may be recorded as their hash."""
+    """Return whether two values may be the same. Long ones may be recorded as their hash."""
     text = slots[value + VALUE.value]
     digest = slots[value + VALUE.hash]
     other_text = slots[other + VALUE.value]
@@ -99,17 +110,17 @@ def is_same(slots: Any, words: Any, value: int, other: int) -> bool:
 
 @compiled
 def hash_of(words: Any, text: int) -> int:
-    """FNV-1a with 32 bits."""
-    found = 0x811C9DC5
+    """Return the 32-bit FNV-1a hash of a string, as the robustness tests compute it."""
+    digest = 0x811C9DC5
     for index in range(np.int64(words[text])):
         byte: Any = np.int64((words[text + 1 + index // 8] >> np.uint64(8 * (index % 8))) & np.uint64(0xFF))
-        found = (found ^ byte) * 0x01000193 & 0xFFFFFFFF
-    return found
+        digest = (digest ^ byte) * 0x01000193 & 0xFFFFFFFF
+    return digest
 
 
 @compiled
-def is_right(slots: Any, words: Any, store: Store, wanted: int, result: int, everything: int) -> bool:
-    """Whether the result of a read shows the store as it is."""
+def is_right(slots: Any, words: Any, store: Store, wanted: int, result: int, open_end: int) -> bool:
+    """Return whether the result of a read is confirmed by the current state. `open_end` is the end of an unbounded range."""
     start = slots[wanted + RANGE.start]
     end = slots[wanted + RANGE.end]
     limit = slots[wanted + RANGE.limit]
@@ -119,14 +130,14 @@ def is_right(slots: Any, words: Any, store: Store, wanted: int, result: int, eve
     last: Any = 0
     if end:
         first = store.ranks[start]
-        last = len(store.existing) - 1 if end == everything else store.ranks[end]
+        last = len(store.existing) - 1 if end == open_end else store.ranks[end]
         existing: Any = max(0, _existing_before(store, last) - _existing_before(store, first))
     else:
         existing = np.int64(store.changes[store.latest[start], VERSION] > 0)
     if slots[result + RESULT.count] != existing:
         return False
     pair = slots[result + RESULT.pairs]
-    shown = 0
+    returned = 0
     rank = first - 1
     while pair:
         key = slots[pair + PAIR.key]
@@ -138,11 +149,12 @@ def is_right(slots: Any, words: Any, store: Store, wanted: int, result: int, eve
             return False
         if not _is_pair(slots, words, store, store.latest[key], pair, slots[wanted + RANGE.keys_only]):
             return False
-        shown += 1
+        returned += 1
         pair = slots[pair]
     if 0 < limit < existing:
-        return shown == limit and (not end or _existing_before(store, rank + 1) - _existing_before(store, first) == shown)
-    return shown == existing
+        # A limited read must return the first keys of its range, without skipping any.
+        return returned == limit and (not end or _existing_before(store, rank + 1) - _existing_before(store, first) == returned)
+    return returned == existing
 
 
 @compiled

@@ -1,4 +1,9 @@
-"""What transactions do to the store, and whether their answers are right."""
+"""Executes etcd's transactions on the array-based store (store.py), and checks their recorded responses.
+
+replay.py calls these compiled functions for each transaction of a long history. They cover what the robustness tests send.
+Anything else, such as a nested transaction or the deletion of a range, counts as not confirmed, and is left to the Python
+checker. records.py explains `slots`.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,7 @@ from kubeproof.conformance.systems.etcd.histories.compiled.store import (
 
 @compiled
 def branch(slots: Any, store: Store, txn: int) -> tuple[int, bool]:
-    """The first operation of the branch that the transaction takes, and whether its conditions have failed."""
+    """Return the first operation of the branch that a transaction takes, and whether its conditions have failed."""
     condition = slots[txn + TXN.conditions]
     while condition:
         number = store.latest[slots[condition + CONDITION.key]]
@@ -46,11 +51,11 @@ def branch(slots: Any, store: Store, txn: int) -> tuple[int, bool]:
 
 
 @compiled
-def has_written(slots: Any, known: Words, txn: int, answer: int) -> bool:
-    """Whether the answer says that the transaction has changed something."""
-    failed = slots[answer + TXN_ANSWER.failure]
+def has_written(slots: Any, known: Words, txn: int, response: int) -> bool:
+    """Return whether the response says that the transaction has changed something."""
+    failed = slots[response + TXN_ANSWER.failure]
     step = slots[txn + (TXN.operations_on_failure if failed else TXN.operations_on_success)]
-    result = slots[answer + TXN_ANSWER.results]
+    result = slots[response + TXN_ANSWER.results]
     while step and result:
         if slots[step + STEP.type] == known.put or slots[result + RESULT.deleted]:
             return True
@@ -60,15 +65,15 @@ def has_written(slots: Any, known: Words, txn: int, answer: int) -> bool:
 
 
 @compiled
-def run(slots: Any, words: Any, known: Words, store: Store, txn: int, answer: int, revision: int) -> bool:
-    """Run a transaction, which makes this revision if it changes anything. Returns whether the answer is right; 0 is any."""
+def run(slots: Any, words: Any, known: Words, store: Store, txn: int, response: int, revision: int) -> bool:
+    """Run a transaction, whose changes get this revision. Returns whether the response is confirmed; 0 stands for any."""
     step, failed = branch(slots, store, txn)
-    result = slots[answer + TXN_ANSWER.results] if answer else 0
-    if answer and slots[answer + TXN_ANSWER.failure] != failed:
+    result = slots[response + TXN_ANSWER.results] if response else 0
+    if response and slots[response + TXN_ANSWER.failure] != failed:
         return False
     while step:
         type_ = slots[step + STEP.type]
-        if answer and (not result or slots[result + RESULT.previous] or slots[result + RESULT.txn]):
+        if response and (not result or slots[result + RESULT.previous] or slots[result + RESULT.txn]):
             return False
         if type_ == known.put:
             put = slots[step + STEP.put]
@@ -80,7 +85,7 @@ def run(slots: Any, words: Any, known: Words, store: Store, txn: int, answer: in
             delete = slots[step + STEP.delete]
             key = slots[delete + DELETE.key]
             exists = store.changes[store.latest[key], VERSION] > 0
-            if not delete or slots[delete + DELETE.end] or (answer and slots[result + RESULT.deleted] != exists):
+            if not delete or slots[delete + DELETE.end] or (response and slots[result + RESULT.deleted] != exists):
                 return False
             if exists:
                 change(store, key, revision, 0, -1, False)
@@ -88,7 +93,7 @@ def run(slots: Any, words: Any, known: Words, store: Store, txn: int, answer: in
             wanted = slots[step + STEP.range]
             if not wanted or slots[wanted + RANGE.revision]:
                 return False
-            if answer and not is_right(slots, words, store, wanted, result, known.end):
+            if response and not is_right(slots, words, store, wanted, result, known.end):
                 return False
         else:
             return False
@@ -99,7 +104,7 @@ def run(slots: Any, words: Any, known: Words, store: Store, txn: int, answer: in
 
 @compiled
 def can_have_made(slots: Any, words: Any, known: Words, store: Store, txn: int, events: Any, event: int) -> bool:
-    """Whether a transaction without an answer does now what all these events show. `events` links them."""
+    """Return whether a transaction, if run now, would cause all events in the linked list that starts at `event`."""
     first, _ = branch(slots, store, txn)
     step = first
     while step:

@@ -1,4 +1,9 @@
-"""Compares watches with what has happened."""
+"""The compiled check of the watches in a long history of etcd.
+
+One pass over each watch compares its events with the changes of the replayed store (store.py): none may be missing, repeated,
+out of order or wrong. It does not tell which guarantee is violated. It only returns the range of revisions in which something
+is suspicious, and the Python checks (../watches.py) then run on that range. records.py explains `slots`.
+"""
 
 from __future__ import annotations
 
@@ -21,17 +26,20 @@ NO_REVISION = np.iinfo(np.int64).max
 
 
 @compiled
-def doubtful(slots: Any, words: Any, known: Words, store: Store, watch: int, seen: Any, one_change: bool) -> tuple[int, int]:
-    """The first and the last revision at which a watch may break a promise of etcd; the first is 0 if there are none.
+def doubtful(
+    slots: Any, words: Any, known: Words, store: Store, watch: int, delivered_by: Any, one_change: bool
+) -> tuple[int, int]:
+    """Return the first and the last revision at which a watch may violate a guarantee. The first is 0 if there are none.
 
-    `seen` has room for each change; `one_change` says that no revision has several.
+    `delivered_by` is work space for the last watch that has delivered each change. `one_change` says that no revision has
+    several changes.
     """
-    number = 0
+    watch_number = 0
     low = NO_REVISION
     high = 0
     while watch:
-        number += 1
-        low, high = _doubtful(slots, words, known, store, watch, seen, number, one_change, low, high)
+        watch_number += 1
+        low, high = _doubtful(slots, words, known, store, watch, delivered_by, watch_number, one_change, low, high)
         watch = slots[watch]
     return (low if high else 0), high
 
@@ -43,16 +51,16 @@ def _doubtful(
     known: Words,
     store: Store,
     watch: int,
-    seen: Any,
-    number: int,
+    delivered_by: Any,
+    watch_number: int,
     one_change: bool,
     low: int,
     high: int,
 ) -> tuple[int, int]:
-    """The range of revisions from `low` to `high`, extended by the doubtful ones of one watch."""
+    """Extend the range of revisions from `low` to `high` by the suspicious ones of one watch."""
     request = slots[watch + WATCH.request]
     response = slots[watch + WATCH.responses]
-    first = following = slots[request + WATCH_REQUEST.revision]
+    first = unchecked_from = slots[request + WATCH_REQUEST.revision]
     latest = progress = last = 0
     while response:
         event = slots[response + RESPONSE.events]
@@ -60,8 +68,10 @@ def _doubtful(
         if event and slots[event + EVENT.revision] == latest:
             is_right = False  # other events of this revision came before
         if first == 0:
+            # A watch without a start revision covers what follows its first progress notification, or starts with its first
+            # event.
             first = slots[response + RESPONSE.revision] + 1 if slots[response + RESPONSE.is_progress_notify] else 0
-            first = following = first or slots[event + EVENT.revision]
+            first = unchecked_from = first or slots[event + EVENT.revision]
         lowest = highest = slots[event + EVENT.revision] if event else slots[response + RESPONSE.revision]
         while event:
             revision = slots[event + EVENT.revision]
@@ -69,30 +79,32 @@ def _doubtful(
                 is_right = False
             if 0 < slots[response + RESPONSE.revision] < revision:
                 is_right = False
-            if revision > following:
-                missed = _missed(slots, words, store, request, following, revision, seen, number)
+            if revision > unchecked_from:
+                missed = _missed(slots, words, store, request, unchecked_from, revision, delivered_by, watch_number)
                 is_right = is_right and missed == 0
                 lowest = min(lowest, missed or lowest)
-                following = revision
+                unchecked_from = revision
             change = _change_of(store, revision, slots[event + EVENT.key])
-            is_new = change != 0 and seen[change] != number and _selects(slots, words, request, slots[event + EVENT.key])
+            is_new = (
+                change != 0 and delivered_by[change] != watch_number and _selects(slots, words, request, slots[event + EVENT.key])
+            )
             is_right = is_right and is_new and _is_event(slots, words, known, store, event, change)
-            seen[change] = number
+            delivered_by[change] = watch_number
             lowest = min(lowest, revision)
             highest = max(highest, revision)
             last = max(last, revision)
             latest = revision
             event = slots[event]
         if slots[response + RESPONSE.is_progress_notify]:
-            shown = slots[response + RESPONSE.revision]
-            is_right = is_right and shown >= max(progress, latest)
-            lowest = min(lowest, shown)
-            highest = max(highest, shown)
-            progress = shown
-            last = max(last, shown)
+            notified = slots[response + RESPONSE.revision]
+            is_right = is_right and notified >= max(progress, latest)
+            lowest = min(lowest, notified)
+            highest = max(highest, notified)
+            progress = notified
+            last = max(last, notified)
         response = slots[response]
-        if response == 0 and last >= following:
-            missed = _missed(slots, words, store, request, following, last + 1, seen, number)
+        if response == 0 and last >= unchecked_from:
+            missed = _missed(slots, words, store, request, unchecked_from, last + 1, delivered_by, watch_number)
             is_right = is_right and missed == 0
             lowest = min(lowest, missed or lowest)
         if not is_right:
@@ -102,54 +114,56 @@ def _doubtful(
 
 
 @compiled
-def _missed(slots: Any, words: Any, store: Store, request: int, first: int, last: int, seen: Any, number: int) -> int:
-    """The first revision from one to before another with a change that a watch selects, but has not shown; 0 if there is none."""
+def _missed(
+    slots: Any, words: Any, store: Store, request: int, first: int, last: int, delivered_by: Any, watch_number: int
+) -> int:
+    """Return the first revision from `first` to before `last` with a change that the watch has omitted, or 0."""
     end = len(store.first) - 1
     for change in range(store.first[min(first, end)], store.first[min(last, end)]):
-        if seen[change] != number and _selects(slots, words, request, store.changes[change, KEY]):
+        if delivered_by[change] != watch_number and _selects(slots, words, request, store.changes[change, KEY]):
             return store.changes[change, REVISION]
     return 0
 
 
 @compiled
 def responses_about(slots: Any, watch: int, low: int, high: int) -> tuple[int, int]:
-    """The responses of a watch about these revisions, with the last events before: the first one, and how many there are.
+    """Find the responses of a watch for the revisions from `low` to `high`, starting with the last events before them.
 
-    The first one is 0 if there are none.
+    Returns the first of these responses, or 0 if there are none, and their number.
     """
     response = slots[watch + WATCH.responses]
     before = 0
-    begin = 0
+    start = 0
     since = 0
     count = 0
     while response:
         event = slots[response + RESPONSE.events]
         is_progress = slots[response + RESPONSE.is_progress_notify]
-        shown = slots[response + RESPONSE.revision]
-        is_low = False
-        is_high = False
+        revision = slots[response + RESPONSE.revision]
+        reaches_low = False
+        is_within_high = False
         if is_progress:
-            is_low = shown >= low
-            is_high = shown <= high
+            reaches_low = revision >= low
+            is_within_high = revision <= high
         while event:
-            is_low = is_low or slots[event + EVENT.revision] >= low
-            is_high = is_high or slots[event + EVENT.revision] <= high
+            reaches_low = reaches_low or slots[event + EVENT.revision] >= low
+            is_within_high = is_within_high or slots[event + EVENT.revision] <= high
             event = slots[event]
         since += 1
-        if begin == 0 and is_low:
-            begin = before or slots[watch + WATCH.responses]
-        if begin == 0 and slots[response + RESPONSE.events]:
+        if start == 0 and reaches_low:
+            start = before or slots[watch + WATCH.responses]
+        if start == 0 and slots[response + RESPONSE.events]:
             before = response
             since = 1
-        if begin and is_high:
+        if start and is_within_high:
             count = since
         response = slots[response]
-    return (begin if count else 0), count
+    return (start if count else 0), count
 
 
 @compiled
 def _change_of(store: Store, revision: int, key: int) -> int:
-    """The change of a key at a revision; 0 if there is none."""
+    """Return the change of a key at a revision, or 0 if there is none."""
     for change in range(store.first[revision], store.first[revision + 1]):
         if store.changes[change, KEY] == key:
             return change
@@ -158,7 +172,7 @@ def _change_of(store: Store, revision: int, key: int) -> int:
 
 @compiled
 def _is_event(slots: Any, words: Any, known: Words, store: Store, event: int, change: int) -> bool:
-    """Whether an event shows a change as it was."""
+    """Return whether an event describes a change correctly."""
     changes = store.changes
     value = slots[event + EVENT.value]
     before = changes[change, BEFORE]
@@ -167,7 +181,7 @@ def _is_event(slots: Any, words: Any, known: Words, store: Store, event: int, ch
         return False
     if not is_same(slots, words, value, changes[change, VALUE_AT]):
         return False
-    changes[change, VALUE_AT] = value  # so that all events must show the same, also where the request has only a hash
+    changes[change, VALUE_AT] = value  # All events must then agree on the value, even if the request has only its hash.
     previous = slots[event + EVENT.prev_value]
     if not previous:
         return True
@@ -178,6 +192,7 @@ def _is_event(slots: Any, words: Any, known: Words, store: Store, event: int, ch
 
 @compiled
 def _selects(slots: Any, words: Any, request: int, key: int) -> bool:
+    """Return whether a watch selects a key. A prefix is compared eight bytes at a time."""
     wanted = slots[request + WATCH_REQUEST.key]
     if slots[request + WATCH_REQUEST.end] or not slots[request + WATCH_REQUEST.with_prefix]:
         return key == wanted and not slots[request + WATCH_REQUEST.end]

@@ -1,7 +1,9 @@
-"""Confirms the first wrong answer of a long history, and explains it, by the operations about its keys alone.
+"""Confirms and explains the first violation of linearizability in a very long history of etcd.
 
-What a key may be depends on these, and on the revisions that no answered request has made. The order and the times of all others
-are in arrays.
+The compiled replay has stopped at a response that it could not explain, but it does not try every outcome of the requests
+without a response. The proof that does (../possible.py) is too slow for the whole history. The state of a key depends only on
+the operations on that key, and on the revisions without an acknowledged write. So the proof is run on the operations on the
+affected keys alone, while the order and the times of all others are checked with numpy.
 """
 
 from __future__ import annotations
@@ -26,13 +28,13 @@ from kubeproof.conformance.systems.etcd.histories.store import difference
 
 MOST_KEYS = 20
 MOST_OPERATIONS = 200_000
-"""About these keys. With more, the engines for short histories would take minutes."""
+"""The maximum number of operations on these keys. With more, the Python checker would take minutes."""
 
 
 class Contradiction(NamedTuple):
-    """A conflict that is certain, and what explains it.
+    """A conflict that is certain, with its explanation.
 
-    `operations` are those about its keys, and those that show a lower revision than others before.
+    `operations` are those on its keys, and those that return a lower revision than an earlier one did.
     """
 
     conflict: Conflict
@@ -41,7 +43,7 @@ class Contradiction(NamedTuple):
 
 
 class Answered(NamedTuple):
-    """The answered operations in the order of their revisions, as arrays. `before` is the store's revision before each."""
+    """The operations with a response, sorted by revision, as parallel arrays. `before` is the revision of the previous one."""
 
     records: Any
     revisions: Any
@@ -51,134 +53,143 @@ class Answered(NamedTuple):
     before: Any
 
 
-def contradiction(found: Examined, objects: Objects, limits: Limits) -> Contradiction | None:
-    """The first contradiction between the answers, if what is in doubt is one for certain."""
-    most = found.counts.operations
-    rows = listed(found.records, found.known, found.operations, ANSWERED, most)
-    rows = rows[:, np.lexsort((rows[3], rows[2], rows[1]))]
-    answered = Answered._make((*rows, np.append(1, rows[1, :-1])))
-    if answered.revisions[0] - (answered.ranks[0] != READS) > 1 + most - len(answered.records):
-        return None  # the recording does not begin with the store
-    if len(late := _too_late(answered)):
-        operations = objects.operations(answered.records[late])
-        return _explained(lambda: check_time(operations), operations, Part((), ()), answered, objects, limits)
-    unanswered = listed(found.records, found.known, found.operations, UNANSWERED, most)
-    latest_calls: Any = np.minimum.accumulate(answered.ends[::-1])[::-1]
-    """Until when a request was called that has made a revision before an operation."""
-    missing = answered.revisions - (answered.ranks != READS) - answered.before
-    lacks = missing > np.searchsorted(np.sort(unanswered[3]), latest_calls, "right")
-    is_second = (answered.ranks == WRITES) & (answered.revisions == answered.before)
-    doubts = np.flatnonzero(lacks | is_second | (answered.records == found.wrong))
+def contradiction(examined: Examined, objects: Objects, limits: Limits) -> Contradiction | None:
+    """Return the first contradiction between the responses, or None if a small excerpt cannot prove one."""
+    total = examined.counts.operations
+    rows = listed(examined.records, examined.known, examined.operations, ANSWERED, total)
+    rows = rows[:, np.lexsort((rows[3], rows[2], rows[1]))]  # This sorts by revision, then by rank, then by call.
+    table = Answered._make((*rows, np.append(1, rows[1, :-1])))
+    revisions_before = np.where(table.ranks == READS, table.revisions, table.revisions - 1)
+    if revisions_before[0] > 1 + total - len(table.records):
+        return None  # The history does not start with an empty store.
+    if len(inverted := _too_late(table)):
+        operations = objects.operations(table.records[inverted])
+        return _explained(lambda: check_time(operations), operations, Part((), ()), table, objects, limits)
+
+    # Each missing revision needs a request without a response, which was called before any later operation had returned.
+    unanswered = listed(examined.records, examined.known, examined.operations, UNANSWERED, total)
+    latest_calls: Any = np.minimum.accumulate(table.ends[::-1])[::-1]
+    missing = revisions_before - table.before
+    has_unexplained_gap = missing > np.searchsorted(np.sort(unanswered[3]), latest_calls, "right")
+    is_duplicate_write = (table.ranks == WRITES) & (table.revisions == table.before)
+    doubts = np.flatnonzero(has_unexplained_gap | is_duplicate_write | (table.records == examined.wrong))
     stop = int(doubts[0]) if len(doubts) else len(missing) - 1
-    keys = {objects.text(int(each)) for each in np.flatnonzero(found.doubts.keys)}
-    for operation in objects.operations(answered.records[max(0, stop - is_second[stop]) : stop + 1]) if len(doubts) else ():
-        keys.update(_keys(operation, found, objects))
-    if len(keys) > MOST_KEYS or len(selected := _about(keys, found)) > MOST_OPERATIONS:
+
+    # Only the keys of the first suspicious operation matter, or those of both writes if two claim one revision.
+    keys = {objects.text(int(key)) for key in np.flatnonzero(examined.doubts.keys)}
+    if len(doubts):
+        start = max(0, stop - 1) if is_duplicate_write[stop] else stop
+        for operation in objects.operations(table.records[start : stop + 1]):
+            keys.update(_keys(operation, examined, objects))
+    if len(keys) > MOST_KEYS or len(selected := _about(keys, examined)) > MOST_OPERATIONS:
         return None
-    until = answered.records[: stop + 1]
+    until = table.records[: stop + 1]
     kept = objects.operations(until[np.isin(until, selected) | (until == until[-1])])
     unknown = objects.operations(selected[np.isin(selected, unanswered[0])])
-    last = answered.revisions - (answered.ranks == WRITES)
-    unmade = {
-        revision: int(latest_calls[at])
-        for at in np.flatnonzero(last[: stop + 1] > answered.before[: stop + 1])
-        for revision in range(int(answered.before[at]) + 1, int(last[at]) + 1)
-    }
+    gap_ends = np.where(table.ranks == WRITES, table.revisions - 1, table.revisions)
+    unmade: dict[int, int] = {}
+    for index in np.flatnonzero(gap_ends[: stop + 1] > table.before[: stop + 1]):
+        for revision in range(int(table.before[index]) + 1, int(gap_ends[index]) + 1):
+            unmade[revision] = int(latest_calls[index])
 
     def check() -> None:
-        check_all(SomeKeys(unknown, keys, unmade), kept[: len(kept) - int(lacks[stop])], limits)
-        if lacks[stop]:
-            raise no_request(int(answered.before[stop]) + 1, kept[-1])
+        store = SomeKeys(unknown, keys, unmade)
+        if has_unexplained_gap[stop]:
+            check_all(store, kept[:-1], limits)  # An earlier conflict takes precedence over the gap.
+            raise no_request(int(table.before[stop]) + 1, kept[-1])
+        check_all(store, kept, limits)
 
-    concerned = {id(each): each for each in (*objects.operations(selected), kept[-1])}
-    return _explained(check, [*concerned.values()], Part(keys, unmade), answered, objects, limits)
+    concerned = {id(operation): operation for operation in (*objects.operations(selected), kept[-1])}
+    return _explained(check, [*concerned.values()], Part(keys, unmade), table, objects, limits)
 
 
 def _explained(
     check: Callable[[], None],
     operations: list[Operation],
     part: Part,
-    answered: Answered,
+    table: Answered,
     objects: Objects,
     limits: Limits,
 ) -> Contradiction | None:
-    """The conflict that a check finds among some operations, and what explains it."""
+    """Run a check, and return the conflict that it finds among these operations with its explanation."""
     try:
         check()
     except Conflict as conflict:
         core, _ = explain(conflict, operations, limits, can_expire=False, part=part)
-        stuck = [objects.record(each) for each in (conflict.operation, conflict.other) if each is not None]
-        end = np.flatnonzero(np.isin(answered.records, stuck))[0]
-        prefix = objects.operations(answered.records[max(0, end - MOST_OF_PREFIX) : end])
-        both = [*operations, *objects.operations(answered.records[_backwards(answered)])]
-        return Contradiction(conflict, [*{id(each): each for each in both}.values()], Explanation(core, prefix))
+        stuck = [objects.record(op) for op in (conflict.operation, conflict.other) if op is not None]
+        end = np.flatnonzero(np.isin(table.records, stuck))[0]
+        prefix = objects.operations(table.records[max(0, end - MOST_OF_PREFIX) : end])
+        both = [*operations, *objects.operations(table.records[_backwards(table)])]
+        return Contradiction(conflict, [*{id(op): op for op in both}.values()], Explanation(core, prefix))
     return None
 
 
-def _too_late(answered: Answered) -> Any:
-    """The places of an operation, and of the first later one that had returned before its call; none if time allows the order."""
-    certain = np.flatnonzero(answered.ranks != MAY_WRITE)
-    calls = answered.calls[certain]
-    ends = answered.ends[certain]
-    late = np.flatnonzero(ends[1:] < np.maximum.accumulate(calls)[:-1])[:1] + 1
-    return certain[[np.argmax(calls[: late[0]]), late[0]]] if len(late) else late
+def _too_late(table: Answered) -> Any:
+    """Return the indices of an operation and of the first later one that had returned before its call, or an empty array."""
+    certain = np.flatnonzero(table.ranks != MAY_WRITE)
+    calls = table.calls[certain]
+    ends = table.ends[certain]
+    inverted = np.flatnonzero(ends[1:] < np.maximum.accumulate(calls)[:-1])[:1] + 1
+    return certain[[np.argmax(calls[: inverted[0]]), inverted[0]]] if len(inverted) else inverted
 
 
-def _backwards(answered: Answered) -> Any:
-    """The places of operations that show a lower revision than others that had returned before, and of the highest of these."""
-    by_end = np.argsort(answered.ends, kind="stable")
-    highest = np.maximum.accumulate(answered.revisions[by_end])
-    returned = np.searchsorted(answered.ends[by_end], answered.calls)
-    lower = np.flatnonzero((returned > 0) & (answered.revisions < highest[returned - 1]))
-    lower = lower[np.argsort(answered.calls[lower], kind="stable")][:MOST_VIOLATIONS]
+def _backwards(table: Answered) -> Any:
+    """Return the indices of operations with a lower revision than one that had returned before, and of those earlier ones."""
+    by_end = np.argsort(table.ends, kind="stable")
+    highest = np.maximum.accumulate(table.revisions[by_end])
+    returned = np.searchsorted(table.ends[by_end], table.calls)
+    lower = np.flatnonzero((returned > 0) & (table.revisions < highest[returned - 1]))
+    lower = lower[np.argsort(table.calls[lower], kind="stable")][:MOST_VIOLATIONS]
     return np.append(lower, by_end[np.searchsorted(highest, highest[returned[lower] - 1])])
 
 
-def _about(keys: Collection[str], found: Examined) -> Any:
-    """The records of all operations about some keys."""
-    slots = found.records.slots
-    ranks = found.store.ranks
-    numbers = [found.records.number(each) for each in keys]
-    chosen = np.zeros(len(found.store.latest), np.bool_)
-    places = ranks[numbers] if len(ranks) and numbers else [0]
+def _about(keys: Collection[str], examined: Examined) -> Any:
+    """Return the records of all operations that may read or change these keys."""
+    slots = examined.records.slots
+    ranks = examined.store.ranks
+    numbers = [examined.records.number(key) for key in keys]
+    chosen = np.zeros(len(examined.store.latest), np.bool_)
+    key_ranks = ranks[numbers] if len(ranks) and numbers else [0]
     chosen[numbers] = True
-    selected = np.zeros(found.counts.operations, np.int64)
-    return selected[: select(slots, found.known, found.operations, chosen, ranks, min(places), max(places), selected)]
+    selected = np.zeros(examined.counts.operations, np.int64)
+    return selected[: select(slots, examined.known, examined.operations, chosen, ranks, min(key_ranks), max(key_ranks), selected)]
 
 
-def _keys(operation: Operation, found: Examined, objects: Objects) -> Iterator[str]:
-    """The keys about which an answer may be wrong: of a range, those that it shows otherwise than they were."""
+def _keys(operation: Operation, examined: Examined, objects: Objects) -> Iterator[str]:
+    """Yield the keys about which a response may be wrong. Of a range, only those that differ from the replayed store."""
     request = operation.request
-    answer = operation.answer
+    response = operation.answer
     if request.txn is not None:
         yield from (condition.key for condition in request.txn.conditions or ())
         yield from changed_keys(operation)
-        has_failed = answer.txn is not None and answer.txn.failure
+        has_failed = response.txn is not None and response.txn.failure
         steps = request.txn.operations_on_failure if has_failed else request.txn.operations_on_success
-        for step, result in zip(steps or (), (answer.txn and answer.txn.results) or (), strict=False):
+        for step, result in zip(steps or (), (response.txn and response.txn.results) or (), strict=False):
             if step.range is not None:
-                yield from _wrong_keys(step.range, result, found, objects)
-    if request.range is not None and answer.range is not None:
-        yield from _wrong_keys(request.range, answer.range, found, objects)
+                yield from _wrong_keys(step.range, result, examined, objects)
+    if request.range is not None and response.range is not None:
+        yield from _wrong_keys(request.range, response.range, examined, objects)
 
 
-def _wrong_keys(wanted: Range, result: Result, found: Examined, objects: Objects) -> Iterator[str]:
-    shown = {pair.key: pair for pair in result.pairs or ()}
-    last = max(shown, default="") if wanted.limit and len(shown) >= wanted.limit else None
-    changes = found.store.latest[np.flatnonzero(found.store.latest)]
-    existing = {pair.key: pair for each in changes if (pair := objects.pair(int(each))) is not None}
-    for key in {*shown, *existing}:
+def _wrong_keys(wanted: Range, result: Result, examined: Examined, objects: Objects) -> Iterator[str]:
+    returned = {pair.key: pair for pair in result.pairs or ()}
+    last = max(returned, default="") if wanted.limit and len(returned) >= wanted.limit else None
+    changes = examined.store.latest[np.flatnonzero(examined.store.latest)]
+    existing = {pair.key: pair for change in changes if (pair := objects.pair(int(change))) is not None}
+    for key in {*returned, *existing}:
         is_selected = wanted.start <= key and (key < wanted.end or wanted.end == ALL) if wanted.end else key == wanted.start
-        if (key in shown or (is_selected and (last is None or key <= last))) and difference(
-            existing.get(key), shown.get(key), keys_only=wanted.keys_only
-        ):
+        is_expected = is_selected and (last is None or key <= last)
+        if key not in returned and not is_expected:
+            continue
+        if difference(existing.get(key), returned.get(key), keys_only=wanted.keys_only):
             yield key
 
 
 class SomeKeys(PossibleStore):
-    """All pairs that some keys may have. The operations are those about them.
+    """The possible states of some keys, given only the operations on these keys.
 
-    `unmade` are the revisions that no answered request has made, each with the latest call of one that may have made it.
+    `unmade` are the revisions without an acknowledged write, each with the latest time at which its request can have been
+    called.
     """
 
     def __init__(self, unknown: Sequence[Operation], keys: Collection[str], unmade: Mapping[int, int]) -> None:

@@ -1,4 +1,9 @@
-"""The excerpt of a long history that shows what is in doubt."""
+"""Builds a small history that has the same violations as a very long one.
+
+../long.py calls this after the compiled pass, and gives the result to the Python checker. If linearizability is in doubt, the
+excerpt has the operations on the affected keys (answers.py). If watches or reads of past revisions are, it has those, with the
+states of the store around their revisions (states.py). If nothing is in doubt, it is empty.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +27,7 @@ from kubeproof.conformance.systems.etcd.histories.watches import Known
 
 
 class Excerpt(NamedTuple):
-    """What `judged` takes. All promises that the whole history breaks are broken here, too."""
+    """The arguments for `judged`. Every guarantee that the whole history violates is violated here, too."""
 
     recording: Recording
     found: Linearizability
@@ -30,38 +35,38 @@ class Excerpt(NamedTuple):
     known: Known
 
 
-def excerpt_of(found: Examined, paths: Sequence[str], unique_revisions: bool, limits: Limits) -> Excerpt | None:
-    """The excerpt of a history that was recorded in some files; None if none is known to be enough."""
-    objects = Objects(found, paths)
+def excerpt_of(examined: Examined, paths: Sequence[str], unique_revisions: bool, limits: Limits) -> Excerpt | None:
+    """Return the excerpt of a history that was read from `paths`, or None if no excerpt is known to suffice."""
+    objects = Objects(examined, paths)
     recording = Recording((), (), (), None, unique_revisions, objects.place, confirmed=(CAUSAL,))
     known = Known(Timeline(()), unique_revisions)
-    if not found.is_linearizable:
-        wrong = None if found.low else contradiction(found, objects, limits)
+    if not examined.is_linearizable:
+        wrong = None if examined.low else contradiction(examined, objects, limits)
         if wrong is None:
             return None
         # without an order, only the state of the first revision is known
-        reads = objects.operations(found.order.others[found.order.first[1] : found.order.first[2]])
+        reads = objects.operations(examined.order.others[examined.order.first[1] : examined.order.first[2]])
         recording = recording._replace(
-            operations=[*{id(each): each for each in (*wrong.operations, *reads) if not objects.is_stale(each)}.values()],
-            stale_reads=[each for each in reads if objects.is_stale(each)],
+            operations=[*{id(op): op for op in (*wrong.operations, *reads) if not objects.is_stale(op)}.values()],
+            stale_reads=[read for read in reads if objects.is_stale(read)],
         )
         linearizability = Linearizability(Verdict.VIOLATED, conflict=wrong.conflict)
         return Excerpt(recording, linearizability, wrong.explanation, known)
-    if found.high > found.counts.last_answered:
-        return None  # what has happened then depends on all that each watch shows
-    reads = objects.operations(np.sort(found.doubts.reads[1 : 1 + found.doubts.reads[0]]))
-    revisions = [each.request.range.revision or each.answer.revision for each in reads if each.request.range]
-    if found.low or reads:
-        if has_guesses(found):
-            return None  # what is known of them depends on all requests without an answer
-        low = min([*revisions, found.low or revisions[0]])
-        high = max([*revisions, found.high])
-        watches = watches_about(found, objects, low, high)
-        shown = [event.revision for watch in watches for each in watch.responses or () for event in each.events or ()]
+    if examined.high > examined.counts.last_answered:
+        return None  # What has happened after the last response depends on all that each watch has delivered.
+    reads = objects.operations(np.sort(examined.doubts.reads[1 : 1 + examined.doubts.reads[0]]))
+    revisions = [read.request.range.revision or read.answer.revision for read in reads if read.request.range]
+    if examined.low or reads:
+        if has_guesses(examined):
+            return None  # The states then depend on all requests without a response.
+        low = min([*revisions, examined.low or revisions[0]])
+        high = max([*revisions, examined.high])
+        watches = watches_about(examined, objects, low, high)
+        delivered = [event.revision for watch in watches for response in watch.responses or () for event in response.events or ()]
         recording = recording._replace(
-            operations=[each for each in reads if not objects.is_stale(each)],
-            stale_reads=[each for each in reads if objects.is_stale(each)],
+            operations=[read for read in reads if not objects.is_stale(read)],
+            stale_reads=[read for read in reads if objects.is_stale(read)],
             watches=watches,
         )
-        known = known._replace(timeline=timeline(found, objects, min([low, *shown]), max([high, *shown])))
+        known = known._replace(timeline=timeline(examined, objects, min([low, *delivered]), max([high, *delivered])))
     return Excerpt(recording, Linearizability(Verdict.HOLDS), None, known)

@@ -1,4 +1,9 @@
-"""Makes objects of the few records that people get to see, and finds where they were recorded."""
+"""Converts selected parts of a long history of etcd from arrays back into Python objects, on demand.
+
+For speed, such a history is parsed into integer *records* (../records) instead of objects. The few operations and watch
+responses that belong to a suspected violation are needed as objects, for the Python checker and the report. This module creates
+them, and finds the file and line that each came from.
+"""
 
 from __future__ import annotations
 
@@ -18,67 +23,68 @@ from kubeproof.conformance.systems.etcd.histories.watching import Response, Watc
 
 
 class Objects:
-    """The objects of a history. Each operation is the same object every time."""
+    """Creates objects from the records of one history. An operation is created only once, as checkers compare by identity."""
 
     def __init__(self, found: Examined, paths: Sequence[str]) -> None:
         self._found = found
         self._paths = paths
         self._operations: dict[int, Operation] = {}
         self._records: dict[int, int] = {}
-        """Of each operation, by its id, and the watch of each response."""
+        """By `id()`, the record of each operation, and for each watch response the record of its watch."""
 
     def operations(self, records: Any) -> list[Operation]:
-        """The operations of some records. Those without an answer end at NEVER."""
-        return [self._operation(int(each)) for each in records]
+        """Return the operations of some records. Those without a response end at NEVER."""
+        return [self._operation(int(record)) for record in records]
 
     def _operation(self, record: int) -> Operation:
         if record not in self._operations:
-            made = object_of(self._found.records, Operation, record)
-            if made.answer.error:
-                made.end = NEVER
-            self._records[id(made)] = record
-            self._operations[record] = made
+            operation = object_of(self._found.records, Operation, record)
+            if operation.answer.error:
+                operation.end = NEVER
+            self._records[id(operation)] = record
+            self._operations[record] = operation
         return self._operations[record]
 
     def record(self, operation: Operation) -> int:
-        """The record of an operation."""
+        """Return the record from which an operation was created."""
         return self._records[id(operation)]
 
     def is_stale(self, operation: Operation) -> bool:
-        """Whether any member may have answered from an old state."""
+        """Return whether an operation is a serializable read. These are stored after all other operations."""
         return 0 < self._found.stale_reads <= self.record(operation)
 
     def watch(self, record: int, low: int, high: int) -> Watch:
-        """A watch with its responses about some revisions, and those from the last events before them on."""
+        """Return a watch with only its responses for the revisions from `low` to `high`, starting with the events before."""
         slots = self._found.records.slots
         request = object_of(self._found.records, WatchRequest, int(slots[record + WATCH.request]))
-        response, count = (int(each) for each in responses_about(slots, record, low, high))
-        is_begin = response == slots[record + WATCH.responses]
+        response, count = map(int, responses_about(slots, record, low, high))
+        is_from_start = response == slots[record + WATCH.responses]
         responses = []
         for _ in range(count):
             responses.append(object_of(self._found.records, Response, response))
             self._records[id(responses[-1])] = record
             response = int(slots[response])
-        if responses and responses[0].events and not is_begin:
-            request.revision = responses[0].events[0].revision  # there are others before, which are right
+        if responses and responses[0].events and not is_from_start:
+            # The omitted responses are correct. Moving the start keeps their events from being reported as missing.
+            request.revision = responses[0].events[0].revision
         return Watch(request, responses)
 
     def pair(self, change: int) -> Pair | None:
-        """The pair that a change of the store has made; None if it was a deletion."""
+        """Return the pair that a change of the store has written, or None if it was a deletion."""
         key, revision, version, value = self._found.store.changes[change, [KEY, REVISION, VERSION, VALUE_AT]].tolist()
         if not version:
             return None
         return Pair(self.text(key), object_of(self._found.records, Value, value), revision, version)
 
     def text(self, number: int) -> str:
-        """The text with a number."""
+        """Return the interned string with this number."""
         return self._found.records.texts.bytes_of(number).decode()
 
     def place(self, item: Operation | Response | Watch) -> tuple[str, int | None]:
-        """The file and the line of an operation, or of the watch with a response."""
+        """Return the file and the line of an operation, or of the watch that a response belongs to."""
         record = self._records[id(item)]
         file = bisect_left(self._found.records.begins, record) - 1
-        firsts = self._found.operations, self._found.stale_reads, self._found.watches
-        first = max(each for each in firsts if each <= record)
+        list_heads = self._found.operations, self._found.stale_reads, self._found.watches
+        first = max(head for head in list_heads if head <= record)
         number = number_after(self._found.records.slots, first, record, self._found.records.begins[file])
         return self._paths[file], line_of(self._paths[file], int(number))

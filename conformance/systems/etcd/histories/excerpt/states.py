@@ -1,4 +1,8 @@
-"""Compares watches and reads of the past with the states of a long history around the revisions that are in doubt."""
+"""Extracts a window of revisions from a long history of etcd: the watch responses in it, and the states of the store.
+
+When the compiled pass has doubts about watch events or reads of past revisions, excerpt.py gives only this window to the Python
+checks. That is valid only if the replayed states do not rest on a guess about a request without a response (`has_guesses`).
+"""
 
 from __future__ import annotations
 
@@ -16,50 +20,54 @@ from kubeproof.conformance.systems.etcd.histories.timeline import Timeline
 from kubeproof.conformance.systems.etcd.histories.watching import Watch
 
 
-def watches_about(found: Examined, objects: Objects, low: int, high: int) -> list[Watch]:
-    """All watches, as far as they are about some revisions."""
+def watches_about(examined: Examined, objects: Objects, low: int, high: int) -> list[Watch]:
+    """Return all watches, each reduced to its responses for the revisions from `low` to `high`."""
     watches = []
-    record = found.watches
+    record = examined.watches
     while record:
         watches.append(objects.watch(record, low, high))
-        record = int(found.records.slots[record])
+        record = int(examined.records.slots[record])
     return watches
 
 
-def timeline(found: Examined, objects: Objects, low: int, high: int) -> Timeline:
-    """The changes from one revision to another, and the state before them."""
-    store = found.store
+def timeline(examined: Examined, objects: Objects, low: int, high: int) -> Timeline:
+    """Return the changes of the revisions from `low` to `high`, preceded by the last earlier change of each key."""
+    store = examined.store
     latest = np.zeros(len(store.latest), np.int64)
     latest[store.changes[: store.first[low], KEY]] = np.arange(store.first[low])
     changes: defaultdict[int, Changes] = defaultdict(dict)
     for change in (*np.sort(latest[latest > 0]), *range(store.first[low], store.first[high + 1])):
-        key, revision = (int(each) for each in store.changes[change, [KEY, REVISION]])
+        key, revision = map(int, store.changes[change, [KEY, REVISION]])
         changes[revision][objects.text(key)] = objects.pair(int(change))
-    return Timeline(changes.items(), ordered=found.counts.last_answered)
+    return Timeline(changes.items(), ordered=examined.counts.last_answered)
 
 
-def has_guesses(found: Examined) -> bool:
-    """Whether a request without an answer has made a revision of which watches do not show all."""
-    store = found.store
-    for revision in (np.flatnonzero(found.order.writers[2 : found.counts.last_answered + 1] == 0) + 2).tolist():
+def has_guesses(examined: Examined) -> bool:
+    """Return whether a request without a response has created a revision that watches have not delivered completely."""
+    store = examined.store
+    # Revision 1 is the empty store, which has no writer.
+    without_writer = np.flatnonzero(examined.order.writers[2 : examined.counts.last_answered + 1] == 0) + 2
+    for revision in without_writer.tolist():
         changed = store.changes[store.first[revision] : store.first[revision + 1], KEY].tolist()
-        if not {*changed} <= {*_seen(found, revision)} and not _has_ended_lease(found, revision):
+        if not {*changed} <= {*_seen(examined, revision)} and not _has_ended_lease(examined, revision):
             return True
     return False
 
 
-def _seen(found: Examined, revision: int) -> Iterator[int]:
-    """The keys that watches show at a revision."""
-    order = found.order
-    link = int(found.order.shown[revision])
+def _seen(examined: Examined, revision: int) -> Iterator[int]:
+    """Yield the keys for which watches have delivered an event at a revision."""
+    order = examined.order
+    link = int(examined.order.shown[revision])
     while link:
-        event, link = (int(each) for each in order.events[link])
-        yield int(found.records.slots[event + EVENT.key])
+        event, link = map(int, order.events[link])
+        yield int(examined.records.slots[event + EVENT.key])
 
 
-def _has_ended_lease(found: Examined, revision: int) -> bool:
-    """Whether an answered request that has ended a lease shows the revision."""
-    order = found.order
-    slots = found.records.slots
-    operations = order.others[order.first[revision] : order.first[revision + 1]] if found.counts.leases else ()
-    return any(slots[slots[each + OPERATION.request] + REQUEST.lease_revoke] for each in operations)
+def _has_ended_lease(examined: Examined, revision: int) -> bool:
+    """Return whether the revocation of a lease has returned this revision."""
+    if not examined.counts.leases:
+        return False
+    order = examined.order
+    slots = examined.records.slots
+    operations = order.others[order.first[revision] : order.first[revision + 1]]
+    return any(slots[slots[operation + OPERATION.request] + REQUEST.lease_revoke] for operation in operations)

@@ -1,4 +1,11 @@
-"""Decodes a stream of JSON objects to records. What is unusual is left to msgspec, which also describes errors."""
+"""A streaming JSON parser, compiled by numba, that stores each object as a record of integers in one array.
+
+It reads the very long histories of etcd for ../compiled; the package's docstring describes the records. `Records` feeds blocks
+of text to `decode`, which keeps its stack in an array, so that it can stop whenever it needs more text or memory, and resume.
+
+It accepts only the common case. Anything else, such as a float, a surrogate escape or a syntax error, raises `Unusual`. The
+file is then read by msgspec, which also words the errors.
+"""
 
 from __future__ import annotations
 
@@ -34,26 +41,28 @@ from kubeproof.conformance.systems.etcd.histories.records.words import MARGIN, c
 QUOTE, COMMA, COLON, OPEN, CLOSE, BEGIN, END, MINUS, ZERO, NINE = b'",:{}[]-09'
 BACKSLASH = 92
 SPACE, NEW_LINE, RETURN, TAB = b" \n\r\t"
-TRUE, FALSE, NULL, ALSE = (int.from_bytes(each, "little") for each in (b"true", b"fals", b"null", b"alse"))
+TRUE, FALSE, NULL = (int.from_bytes(literal, "little") for literal in (b"true", b"fals", b"null"))
+"""The first four bytes of each literal."""
+DOT, UPPER_E, LOWER_E = b".Ee"
 
 MORE_TEXT, MORE_ROOM, UNUSUAL = range(3)
 """Why the decoder has stopped."""
 AT, DEPTH, USED = range(3)
-"""Places in the decoder's state: the next byte, the open objects and arrays, and the used slots of the records."""
+"""The entries of the decoder's state: the offset of the next byte, the depth of nesting, and the number of used slots."""
 DEEPEST = 64
 SHAPE, IS_FIRST, PLACE, SEEN, EXPECTED, CONTENT, INNER, LINK, STRUCT = range(9)
-"""What is kept of an open object or array.
+"""The columns of a stack frame, which stands for an open object or array.
 
-Of an object: its record, the bits of its fields so far, and the field that probably follows. Of an array: what an item contains,
-and where the place of the next one belongs.
+For an object, they hold its record, a bit for each field so far, and the field that probably follows. For an array, they hold
+the type of its items, and the slot that will link to the next one.
 """
 STREAM, OBJECT, ARRAY = range(3)
 LARGEST = 64
-"""Slots of a record."""
+"""The maximum number of slots in a record."""
 
 
 class Unusual(Exception):
-    """Valid or invalid JSON that only msgspec can judge."""
+    """The JSON, valid or not, is beyond this parser, and must be left to msgspec."""
 
 
 class Records:
@@ -68,10 +77,10 @@ class Records:
         self._structs = structs
         self._state = np.array([0, 0, LARGEST])
         self.begins: list[int] = []
-        """The place behind which the records of each file are."""
+        """For each file, the index after which its records start."""
 
     def read(self, struct: type[Struct], files: Iterable[Iterable[bytes]]) -> int:
-        """Decode all objects of some files, and return the place of the first one. Raises Unusual."""
+        """Decode all objects of some files into a linked list, and return the index of its first record. Raises Unusual."""
         frames = np.zeros((DEEPEST, 9), np.int64)
         first = self._state[USED]
         self._state[USED] += 1
@@ -89,7 +98,7 @@ class Records:
         return int(self.slots[first])
 
     def _decode(self, block: bytes, left: int, frames: Any) -> int:
-        """Decode what is left of the text, and a block behind it. Returns how much is left then, at the beginning of the text."""
+        """Decode a block after the `left` bytes that remain of the last one. Returns how many bytes remain now."""
         end = left + len(block)
         if end + MARGIN > len(self._text):
             self._text = np.resize(self._text, 2 * end + MARGIN)
@@ -109,7 +118,7 @@ class Records:
         return int(decode(self._text, end, self._plain, self._fields, self.slots, self.texts, frames, self._state))
 
     def number(self, text: str) -> int:
-        """The number of a text, which need not occur."""
+        """Return the number of a string, which need not occur in the input."""
         encoded = text.encode()
         return int(enter(self.texts, np.frombuffer(encoded + bytes(MARGIN), np.uint8), len(encoded)))
 
@@ -134,7 +143,10 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
     depth = state[DEPTH]
     used = state[USED]
     while True:
-        state[AT], state[DEPTH], state[USED] = at, depth, used  # from here it continues
+        # If the next value is incomplete, decoding resumes from here.
+        state[AT] = at
+        state[DEPTH] = depth
+        state[USED] = used
         if used + LARGEST > len(slots):
             return MORE_ROOM
         at = after_space(text, at)
@@ -143,6 +155,7 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
         inner = frames[depth, INNER]
         link = frames[depth, LINK]
         is_nullable = 0
+        # Close the current object or array, or skip the comma before its next member.
         if shape != STREAM:
             if text[at] == (CLOSE if shape == OBJECT else END):
                 required = fields.required[frames[depth, STRUCT]]
@@ -155,6 +168,7 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
                 if text[at] != COMMA:
                     return _failed(at, end)
                 at = after_space(text, at + 1)
+        # In an object, the name of the field determines the expected type and the slot of the value.
         if shape == OBJECT:
             struct = frames[depth, STRUCT]
             field, at = _field(text, at, fields, struct, frames[depth, EXPECTED])
@@ -170,18 +184,19 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
                 is_nullable = fields.nullable[field]
                 frames[depth, SEEN] |= 1 << slot
                 frames[depth, EXPECTED] = field + 1
+        # The value is a string, an object or array, an integer, or a literal.
         byte = text[at]
         outer = depth
         if byte == QUOTE:
-            begin = at + 1
-            at, digest = quoted(text, begin)
+            start = at + 1
+            at, digest = quoted(text, start)
             length = 0
             if text[at] == BACKSLASH:
-                at, length = unescaped(text, begin, plain)
+                at, length = unescaped(text, start, plain)
             if text[at] != QUOTE or (content != TEXT and content != ANYTHING):
                 return _failed(at, end)
             if content == TEXT:
-                number = enter(texts, plain, length) if length else number_of(texts, text, begin, at - begin, digest)
+                number = enter(texts, plain, length) if length else number_of(texts, text, start, at - start, digest)
                 if number < 0:
                     return MORE_ROOM
                 slots[link] = number
@@ -198,7 +213,9 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
                 slots[link] = used
                 if shape != OBJECT:
                     frames[depth - 1, LINK] = used + NEXT
-                frames[depth, PLACE], frames[depth, STRUCT], frames[depth, EXPECTED] = used, inner, fields.begins[inner]
+                frames[depth, PLACE] = used
+                frames[depth, STRUCT] = inner
+                frames[depth, EXPECTED] = fields.begins[inner]
                 used += fields.sizes[inner]
             elif content == LIST:
                 slots[link] = 0
@@ -221,7 +238,7 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
                 value = 0
             elif name == TRUE and is_truth:
                 value = 1
-            elif name == FALSE and text[at + 4] == 101 and is_truth:
+            elif name == FALSE and text[at + 4] == LOWER_E and is_truth:
                 value = 0
                 at = at + 1
             else:
@@ -234,13 +251,13 @@ def decode(text: Any, end: int, plain: Any, fields: Fields, slots: Any, texts: T
 
 @compiled
 def _failed(at: int, end: int) -> int:
-    """The reason for a stop at something unexpected: what is near the end may be the beginning of something longer."""
+    """Return why decoding stops at unexpected input. Near the end of the block, a token may merely be cut off."""
     return MORE_TEXT if at + 8 > end else UNUSUAL
 
 
 @compiled
 def after_space(text: Any, at: int) -> int:
-    """The next byte that is not white space. The margin has none."""
+    """Return the offset of the next byte that is not white space. The zeros after the text end the loop."""
     byte = text[at]
     while byte in (SPACE, NEW_LINE, TAB, RETURN):
         at += 1
@@ -250,7 +267,10 @@ def after_space(text: Any, at: int) -> int:
 
 @compiled
 def _field(text: Any, at: int, fields: Fields, struct: int, expected: int) -> tuple[int, int]:
-    """The field whose name is here, or -1 if the struct lacks it, and the place of the colon behind."""
+    """Return the field whose name starts here (-1 if the struct has none), and the offset of the colon after it.
+
+    Fields usually come in the order of their declaration, so the search starts with the `expected` one.
+    """
     if text[at] != QUOTE:
         return -1, at
     at += 1
@@ -262,6 +282,7 @@ def _field(text: Any, at: int, fields: Fields, struct: int, expected: int) -> tu
         if field >= last:
             field -= last - first
         names = fields.names[field]
+        # This compares 24 bytes at once. `names` has three words, each followed by the mask of its significant bits.
         if not ((words[0] ^ names[0]) & names[1] | (words[1] ^ names[2]) & names[3] | (words[2] ^ names[4]) & names[5]):
             return field, after_space(text, at + fields.lengths[field])
     at, _ = quoted(text, at)
@@ -270,9 +291,10 @@ def _field(text: Any, at: int, fields: Fields, struct: int, expected: int) -> tu
 
 @compiled
 def _integer(text: Any, at: int) -> tuple[int, int, bool]:
-    """The place behind an integer, and its value, if it is one that a slot can contain."""
+    """Return the offset after a number, its value, and whether it is an integer that fits into a slot."""
     is_negative = text[at] == MINUS
-    at += is_negative
+    if is_negative:
+        at += 1
     first = at
     value = 0
     while ZERO <= text[at] <= NINE:
@@ -281,4 +303,5 @@ def _integer(text: Any, at: int) -> tuple[int, int, bool]:
     length = at - first
     is_integer = 0 < length < 20 and value >= 0 and not (length > 1 and text[first] == ZERO)
     byte = text[at]
-    return at, -value if is_negative else value, is_integer and byte != 46 and byte != 69 and byte != 101  # . E e
+    is_float = byte in (DOT, UPPER_E, LOWER_E)
+    return at, -value if is_negative else value, is_integer and not is_float

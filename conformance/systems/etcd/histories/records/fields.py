@@ -1,4 +1,9 @@
-"""The fields of msgspec structs: where a record has them, and what the JSON may contain."""
+"""Derives the schema for the compiled JSON parser (decoding.py) from msgspec Structs.
+
+The parser stores each object as a *record* of integer *slots*: slot 0 links to the next record of a list, and the fields follow
+in the order of their declaration. It cannot inspect Python types, so `fields_of` flattens their JSON names and types into
+arrays. `slots` gives the offsets to code that reads records.
+"""
 
 from __future__ import annotations
 
@@ -11,11 +16,11 @@ import numpy as np
 from msgspec import Struct, inspect
 
 NEXT = 0
-"""The slot with the place of the next record in a list."""
+"""The slot with the index of the next record in a list."""
 ANYTHING, INTEGER, TRUTH, TEXT, RECORD, LIST, UNREADABLE = range(7)
 """What a field contains. Fields that a struct lacks may contain anything."""
 LONGEST_NAME = 24
-"""With the quotation mark behind it."""
+"""The maximum length of a field's name in bytes, including the closing quotation mark."""
 
 _CONTENTS = {
     inspect.IntType: INTEGER,
@@ -35,9 +40,9 @@ class Fields(NamedTuple):
     required: Any
     """The bits of the slots that each struct must have."""
     names: Any
-    """Each name as words, with the bits that count."""
+    """Each name as three 64-bit words, each followed by the mask of its significant bits."""
     lengths: Any
-    """Of the names, with the quotation mark behind."""
+    """The length of each name, including the closing quotation mark."""
     contents: Any
     inner: Any
     """The struct of the record, or of those in the list."""
@@ -46,14 +51,14 @@ class Fields(NamedTuple):
 
 @cache
 def slots(struct: type[Struct]) -> Any:
-    """The slot of each field, by the name that it has in Python."""
+    """Return a named tuple with the slot of each field, under its name in Python."""
     names = [field.name for field in _fields(struct)]
     return namedtuple(struct.__name__, names)(*range(1, len(names) + 1))
 
 
 @cache
 def contents(struct: type[Struct]) -> Sequence[tuple[str, int, Any, bool]]:
-    """Of each field its name in Python, what it contains, the struct inside, and whether it is required."""
+    """Return for each field its name in Python, its kind of content, its nested struct, and whether it is required."""
     return [(field.name, *_content(field.type)[:2], field.required) for field in _fields(struct)]
 
 
@@ -64,13 +69,13 @@ def _fields(struct: type[Struct]) -> Sequence[inspect.Field]:
 
 
 def fields_of(*roots: type[Struct]) -> Fields:
-    """The fields of these structs, which are the first ones, and of all inside them."""
+    """Return the fields of these structs, which are numbered first, and of all structs nested in them."""
     structs = [*roots]
     begins = [0, 0]
     sizes = [0]
     required = [0]
     rows: list[tuple[Any, ...]] = []
-    for struct in structs:  # to which it adds those inside
+    for struct in structs:  # Nested structs are appended during the loop.
         fields = _fields(struct)
         for field in fields:
             content, inner, is_nullable = _content(field.type)
@@ -82,15 +87,15 @@ def fields_of(*roots: type[Struct]) -> Fields:
         sizes.append(len(fields) + 1)
         required.append(sum(1 << slot for slot, field in enumerate(fields, 1) if field.required))
     names, lengths, contents, inner_structs, nullable = zip(*rows, strict=True)
-    first = [np.array(each, np.int64) for each in (begins, sizes, required)]
-    others = [np.array(each, np.int64) for each in (lengths, contents, inner_structs, nullable)]
+    first = [np.array(column, np.int64) for column in (begins, sizes, required)]
+    others = [np.array(column, np.int64) for column in (lengths, contents, inner_structs, nullable)]
     return Fields._make([*first, np.array(names, np.uint64), *others])
 
 
 def _content(type_: inspect.Type) -> tuple[int, type[Struct] | None, bool]:
-    """What a field of this type contains, the struct inside, and whether it may be null."""
+    """Return the kind of content of a field with this type, its nested struct, and whether it may be null."""
     types = type_.types if isinstance(type_, inspect.UnionType) else (type_,)
-    others = [each for each in types if not isinstance(each, inspect.NoneType)]
+    others = [member for member in types if not isinstance(member, inspect.NoneType)]
     content = _CONTENTS.get(type(others[0]), UNREADABLE)
     inner = others[0]
     if isinstance(inner, inspect.ListType):
@@ -100,10 +105,10 @@ def _content(type_: inspect.Type) -> tuple[int, type[Struct] | None, bool]:
 
 
 def _words(name: str) -> list[int]:
-    """The name in three words, and the bits of each that count."""
+    """Return a name as three words, each followed by the mask of its significant bits."""
     text = name.encode() + b'"'
     if len(text) > LONGEST_NAME:
         raise ValueError(f"expected names of fields with at most {LONGEST_NAME - 1} bytes, got {name}")
     bits = (b"\xff" * len(text)).ljust(LONGEST_NAME, b"\0")
     both = (text.ljust(LONGEST_NAME, b"\0"), bits)
-    return [int.from_bytes(each[at : at + 8], "little") for at in range(0, LONGEST_NAME, 8) for each in both]
+    return [int.from_bytes(part[at : at + 8], "little") for at in range(0, LONGEST_NAME, 8) for part in both]

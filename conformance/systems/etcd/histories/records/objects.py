@@ -1,4 +1,8 @@
-"""Makes objects of records again: of the few among many that people get to see."""
+"""Converts a record of the compiled JSON parser back into the msgspec Struct that it stands for.
+
+A very long history of etcd is parsed into an integer array (decoding.py) to avoid millions of Python objects. The few
+operations that belong to a suspected violation are needed as objects after all (../excerpt).
+"""
 
 from __future__ import annotations
 
@@ -12,11 +16,11 @@ from kubeproof.conformance.systems.etcd.histories.records.fields import INTEGER,
 Item = TypeVar("Item", bound=Struct)
 
 
-def object_of(records: Records, struct: type[Item], place: int) -> Item:
-    """The object of a record. A field that is absent or empty has its default value, or the empty one if it is required."""
+def object_of(records: Records, struct: type[Item], record: int) -> Item:
+    """Return the object of a record. An absent or empty field gets its default, or the empty value if it is required."""
     values: dict[str, Any] = {}
     for slot, (name, content, inner, is_required) in enumerate(contents(struct), 1):
-        value = int(records.slots[place + slot])
+        value = int(records.slots[record + slot])
         if not value:
             if is_required:
                 values[name] = "" if content == TEXT else 0
@@ -29,6 +33,8 @@ def object_of(records: Records, struct: type[Item], place: int) -> Item:
                 value = int(records.slots[value + NEXT])
         elif content == TEXT:
             values[name] = records.texts.bytes_of(value).decode()
-        elif content in (INTEGER, TRUTH):
-            values[name] = value if content == INTEGER else True
+        elif content == INTEGER:
+            values[name] = value
+        elif content == TRUTH:
+            values[name] = True
     return struct(**values)

@@ -1,4 +1,9 @@
-"""Numbers for texts: equal texts have the same number, and the empty text has 0."""
+"""Scanning and interning of strings for the compiled JSON parser (decoding.py).
+
+Equal strings get the same number, and the empty string has 0. So the compiled checks of etcd's histories compare keys and
+values as integers. Strings are scanned, hashed and compared eight bytes at a time, and found by a hash table with linear
+probing. Those with escapes take a slower path (`unescaped`).
+"""
 
 from __future__ import annotations
 
@@ -16,15 +21,17 @@ _HALF = np.uint64(32)
 _EMPTY = np.uint64(0)
 _LOWER_HALF = np.uint64(0xFFFFFFFF)
 _QUOTE, _BACKSLASH, _UNICODE = b'"\\u'
-_ESCAPES, _MEANINGS = (np.frombuffer(each, np.uint8) for each in (b'"\\/bfnrt', b'"\\/\b\f\n\r\t'))
+_ESCAPES = np.frombuffer(b'"\\/bfnrt', np.uint8)
+_MEANINGS = np.frombuffer(b'"\\/\b\f\n\r\t', np.uint8)
 _FIRST_BYTES = np.array([(1 << 8 * count) - 1 for count in range(9)], np.uint64)
-"""The bits of the first bytes of a word."""
+"""For each count from 0 to 8, the mask of that many first bytes of a word."""
 
 
 class Texts(NamedTuple):
-    """The number of a text is the place of its length in `words`. Its bytes follow, and zeros to the end of a word.
+    """The interned strings. `words` has the length of each, followed by its bytes, padded with zeros to whole words.
 
-    `table` finds a text by its digest: an entry has half of the digest, and the number. `used` counts the texts and the words.
+    The number of a string is the index of its length. An entry of the hash `table` has the high half of the digest, and the
+    number. `used` counts the strings and the words.
     """
 
     table: Any
@@ -32,22 +39,22 @@ class Texts(NamedTuple):
     used: Any
 
     def in_order(self, numbers: Any) -> Any:
-        """The numbers of texts in the order of these."""
+        """Sort the numbers of strings by the strings that they stand for."""
         return sorted(numbers.tolist(), key=self.bytes_of)
 
     def bytes_of(self, number: int) -> bytes:
-        """A text in UTF-8."""
+        """Return a string in UTF-8."""
         length = int(self.words[number])
         return bytes(self.words[number + 1 : number + 2 + length // 8].tobytes()[:length])
 
 
 def texts_with_room(count: int, words: int) -> Texts:
-    """The empty text, with room for so many others in so many words."""
+    """Return a table that has only the empty string, with capacity for `count` others in this many `words`."""
     return Texts(np.zeros(1 << (2 * count).bit_length(), np.uint64), np.zeros(words, np.uint64), np.array([1, 1]))
 
 
 def with_more_room(texts: Texts, words: int) -> Texts:
-    """The same texts, with room for as many more, and for one of so many words."""
+    """Return a copy with at least twice the capacity, plus that for one string of this many `words`."""
     more = texts_with_room(len(texts.table), 2 * len(texts.words) + words)
     more.words[: len(texts.words)] = texts.words
     more.used[:] = texts.used
@@ -57,25 +64,25 @@ def with_more_room(texts: Texts, words: int) -> Texts:
 
 @compiled
 def enter_all(texts: Texts) -> None:
-    """Enter all texts in an empty table."""
+    """Insert all stored strings into the hash table, which must be empty."""
     number = 1
-    last = len(texts.table) - 1
+    mask = len(texts.table) - 1
     while number < texts.used[1]:
         length: Any = np.int64(texts.words[number])
         digest = _EMPTY
         for at in range(number + 1, number + 1 + length // 8):
             digest = _mixed(digest ^ texts.words[at])
         digest = _mixed(digest ^ (texts.words[number + 1 + length // 8] if length % 8 else _EMPTY))
-        place = np.int64(digest & _LOWER_HALF) & last
-        while texts.table[place]:
-            place = (place + 1) & last
-        texts.table[place] = digest & ~_LOWER_HALF | np.uint64(number)
+        slot = np.int64(digest & _LOWER_HALF) & mask
+        while texts.table[slot]:
+            slot = (slot + 1) & mask
+        texts.table[slot] = digest & ~_LOWER_HALF | np.uint64(number)
         number += 1 + (length + 7) // 8
 
 
 @compiled
 def enter(texts: Texts, text: Any, length: int) -> int:
-    """The number of a whole text."""
+    """Intern the first `length` bytes of `text`, and return their number."""
     digest = _EMPTY
     for at in range(0, length - 7, 8):
         digest = _mixed(digest ^ word(text, at))
@@ -91,12 +98,13 @@ def _mixed(digest: Any) -> Any:
 
 @compiled
 def quoted(text: Any, at: int) -> tuple[int, Any]:
-    """The end of a text that begins here, and its digest: a quotation mark, or something that only unusual texts contain."""
+    """Scan a string up to the first quotation mark, backslash or control character. Returns that offset, and the digest."""
     digest = _EMPTY
     while True:
         part = word(text, at)
         quotes = part ^ _QUOTES
         backslashes = part ^ _BACKSLASHES
+        # `(x - _ONES) & ~x & _HIGH` marks the first zero byte of x. With `_SPACES`, it marks the first byte below a space.
         ends = ((quotes - _ONES) & ~quotes | (backslashes - _ONES) & ~backslashes | (part - _SPACES) & ~part) & _HIGH
         if ends:
             count = zero_bytes_below(ends)
@@ -107,29 +115,30 @@ def quoted(text: Any, at: int) -> tuple[int, Any]:
 
 @compiled
 def number_of(texts: Texts, text: Any, at: int, length: int, digest: Any) -> int:
-    """The number of this text; -1 if it is new and there is no room."""
+    """Intern a string whose digest is known. Returns its number, or -1 if it is new and the table is full."""
     if length == 0:
         return 0
-    last = len(texts.table) - 1
-    place = np.int64(digest & _LOWER_HALF) & last
-    entry = texts.table[place]
+    mask = len(texts.table) - 1
+    slot = np.int64(digest & _LOWER_HALF) & mask
+    entry = texts.table[slot]
     while entry:
-        if (entry ^ digest) <= _LOWER_HALF:
+        if (entry ^ digest) <= _LOWER_HALF:  # The high halves of the digests are equal.
             number: Any = np.int64(entry & _LOWER_HALF)
             if _is_text(texts.words, number, text, at, length):
                 return number
-        place = (place + 1) & last
-        entry = texts.table[place]
+        slot = (slot + 1) & mask
+        entry = texts.table[slot]
     count, number = texts.used
-    if 2 * count > last or number + 2 + length // 8 > len(texts.words):
+    if 2 * count > mask or number + 2 + length // 8 > len(texts.words):
         return -1
-    texts.table[place] = digest & ~_LOWER_HALF | np.uint64(number)
+    texts.table[slot] = digest & ~_LOWER_HALF | np.uint64(number)
     texts.words[number] = length
-    texts.used[0], texts.used[1] = count + 1, number + 1 + (length + 7) // 8
-    place = number + 1
+    texts.used[0] = count + 1
+    texts.used[1] = number + 1 + (length + 7) // 8
+    slot = number + 1
     while length > 0:
-        texts.words[place] = word(text, at) & _FIRST_BYTES[min(8, length)]
-        place = place + 1
+        texts.words[slot] = word(text, at) & _FIRST_BYTES[min(8, length)]
+        slot = slot + 1
         at = at + 8
         length = length - 8
     return number
@@ -150,7 +159,10 @@ def _is_text(words: Any, number: int, text: Any, at: int, length: int) -> bool:
 
 @compiled
 def unescaped(text: Any, at: int, plain: Any) -> tuple[int, int]:
-    """Copy a text with escapes to `plain`. Returns its end and length. Without a quotation mark there, it is unusual."""
+    """Copy a string to `plain` with its escapes resolved. Returns the offset at which it has stopped, and the length.
+
+    If there is no quotation mark at that offset, the string is incomplete or unsupported.
+    """
     length = 0
     while text[at] >= 32 and text[at] != _QUOTE:
         byte = text[at]
@@ -162,7 +174,7 @@ def unescaped(text: Any, at: int, plain: Any) -> tuple[int, int]:
         byte = text[at + 1]
         if byte == _UNICODE:
             code = _hexadecimal(text, at + 2)
-            if code < 0 or 0xD800 <= code < 0xE000:  # a part of a character
+            if code < 0 or 0xD800 <= code < 0xE000:  # Surrogate pairs are left to msgspec.
                 return at, length
             length = _encode(code, plain, length)
             at += 6
@@ -180,6 +192,7 @@ def unescaped(text: Any, at: int, plain: Any) -> tuple[int, int]:
 
 @compiled
 def _hexadecimal(text: Any, at: int) -> int:
+    """Return the value of four hexadecimal digits, or -1 if they are invalid."""
     code = 0
     for index in range(at, at + 4):
         byte: Any = np.int64(text[index])

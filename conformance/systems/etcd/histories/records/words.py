@@ -1,4 +1,9 @@
-"""Eight bytes of text at a time, for compiled code. Text has a margin of MARGIN bytes behind its end."""
+"""Two LLVM intrinsics with which the compiled JSON parser processes eight bytes of text at a time.
+
+`word` is an unaligned 64-bit load from an array of bytes, and `zero_bytes_below` finds the first marked byte in such a word.
+Loads may reach past the end of the text, so every buffer needs MARGIN extra bytes. This module also has the `compiled`
+decorator of the folder.
+"""
 
 from __future__ import annotations
 
@@ -18,21 +23,21 @@ compiled: Any = Compiler(Path(__file__).parent)(_nrt=False)
 
 @intrinsic
 def _word(_: Any, text: Any, at: Any) -> Any:
-    """The eight bytes from a position on. The first one is the lowest."""
+    """Load the eight bytes from an offset on. The first one is the least significant."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         array = context.make_array(signature.args[0])(context, builder, arguments[0])
-        place = builder.gep(array.data, [arguments[1]])
-        found = builder.load(builder.bitcast(place, ir.IntType(64).as_pointer()))
-        found.align = 1
-        return found
+        address = builder.gep(array.data, [arguments[1]])
+        loaded = builder.load(builder.bitcast(address, ir.IntType(64).as_pointer()))
+        loaded.align = 1
+        return loaded
 
     return types.uint64(text, at), generate
 
 
 @intrinsic
 def _zero_bytes_below(_: Any, bits: Any) -> Any:
-    """The number of bytes below the lowest set bit."""
+    """Count the bytes below the lowest set bit."""
 
     def generate(_: Any, builder: Any, __: Any, arguments: Any) -> Any:
         zeros = builder.cttz(arguments[0], ir.Constant(ir.IntType(1), 0))
