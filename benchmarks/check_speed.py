@@ -13,6 +13,7 @@ import time
 from pathlib import Path
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.simulation import simulate
@@ -42,7 +43,7 @@ def seconds(path: Path) -> tuple[float, int]:
         best = min(best, time.process_time() - begun)
         if result.verdict is not Verdict.HOLDS:
             raise SystemExit(f"{path}: {result.verdict}: {result.message}")
-        events = int(str(result.details["events"]))
+        events = result.get_details(CheckDetails).events or 0
     return best, events
 
 

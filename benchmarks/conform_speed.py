@@ -11,12 +11,12 @@ import shutil
 import sys
 from collections import Counter
 from collections.abc import Collection
-from typing import Any, cast
 
 from kubeproof.conformance.conform.campaign import Subject
 from kubeproof.conformance.conform.components import COMPONENTS, Component
 from kubeproof.conformance.conform.result import check_component
 from kubeproof.conformance.operators.options import Options
+from kubeproof.conformance.run.details.campaign import ComponentDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -26,9 +26,10 @@ def measure_plan(component: Component, plan: str) -> Counter[str]:
     before = sum(os.times()[:4])
     result = check_component(plan, Subject(component, (component.executable,)), Options(), Limits())
     figures = Counter(seconds=round(sum(os.times()[:4]) - before), failures=int(result.verdict is not Verdict.HOLDS))
-    for row in cast("list[dict[str, Any]]", result.details["table"]):
-        figures.update({name: row[name] for name in ("tests", "compared", "agree")})
-    print(f"{plan} on {result.details['version']}: {result.verdict.value}, {describe(figures)}", flush=True)
+    details = result.get_details(ComponentDetails)
+    for row in details.table:
+        figures.update(tests=row.tests, compared=row.compared, agree=row.agree)
+    print(f"{plan} on {details.version}: {result.verdict.value}, {describe(figures)}", flush=True)
     return figures
 
 

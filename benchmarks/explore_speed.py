@@ -19,6 +19,7 @@ from benchmarks import ongardie_raft
 from kubeproof.conformance.explore.compiled.compiling import machine_code
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits, resident_mb
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import GROUPS, shipped
@@ -65,8 +66,9 @@ def scenarios() -> None:
     for group in GROUPS:
         for path in shipped(group):
             result = explore(path.stem, (), Limits(), How(threads=2))
-            states, steps, seconds = (result.details[name] for name in ("distinct", "local_steps", "local_step_seconds"))
-            print(f"{group:6} {path.stem:48} {result.verdict:9} {states:>12,} states {steps:>8,} local steps {seconds:>7} s")
+            details = result.get_details(ExplorationDetails)
+            figures = f"{details.distinct:>12,} states {details.local_steps:>8,} local steps {details.local_step_seconds:>7} s"
+            print(f"{group:6} {path.stem:48} {result.verdict:9} {figures}")
 
 
 def big(states: int = 10**9, threads: int = 2) -> None:

@@ -17,6 +17,7 @@ from msgspec import json
 
 from benchmarks.check_speed import ROUNDS, peak_memory_mb
 from kubeproof.conformance.check import check_file, check_merged
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -62,7 +63,7 @@ def rate(*paths: str) -> float:
         result = check_file(paths[0], None, Limits()) if len(paths) == 1 else check_merged(paths, None, Limits())
         if result.verdict is not Verdict.HOLDS:
             raise SystemExit(f"{result.verdict}: {result.message}")
-        best = max(best, int(str(result.details["events"])) / (time.process_time() - begun))
+        best = max(best, (result.get_details(CheckDetails).events or 0) / (time.process_time() - begun))
     return best
 
 

@@ -17,6 +17,7 @@ from typing import Any
 
 from benchmarks.kubernetes_speed import BEGIN, Log, events_a_second, peak_memory_mb
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -97,7 +98,7 @@ def main() -> None:
         for name, export in EXPORTS.items():
             written(export(Log().lines(EVENTS)))
             # Google's export omits lists and watches, so the rate is that of the records.
-            seconds[name] = int(str(check_file(str(path), None, Limits()).details["events"])) / events_a_second(path)
+            seconds[name] = (check_file(str(path), None, Limits()).get_details(CheckDetails).events or 0) / events_a_second(path)
             print(f"{name}: {EVENTS / seconds[name]:,.0f} records a second, {seconds['plain'] / seconds[name]:.2f} of plain")
 
 

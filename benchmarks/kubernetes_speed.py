@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import Recording
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.ndjson import text_blocks
@@ -142,7 +143,7 @@ def events_a_second(path: Path) -> float:
         best = min(best, time.process_time() - begun)
         if result.verdict is not Verdict.HOLDS:
             raise SystemExit(f"{path}: {result.verdict}: {result.message}")
-        events = int(str(result.details["events"]))
+        events = result.get_details(CheckDetails).events or 0
     return events / best
 
 
@@ -155,7 +156,7 @@ def describe_workers(path: Path) -> str:
         result = check_file(str(path), None, Limits(), jobs=jobs)
         user, system, workers_user, workers_system, _ = [now - then for now, then in zip(os.times(), before, strict=True)]
         workers = workers_user + workers_system
-        rounds.append((int(str(result.details["events"])) / result.seconds, workers / (workers + user + system)))
+        rounds.append(((result.get_details(CheckDetails).events or 0) / result.seconds, workers / (workers + user + system)))
     speed, share = max(rounds)
     return f"{speed:,.0f} events a second with {jobs} workers, which take {share:.0%} of the processor time"
 

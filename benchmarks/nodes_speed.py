@@ -11,6 +11,7 @@ import sys
 
 from kubeproof.conformance.nodes.catalogue import REFERENCE, not_installed
 from kubeproof.conformance.nodes.etcd_raft_go import PROGRAM
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.scenarios.compare import compare
@@ -23,13 +24,12 @@ COMPARED = ("raft-elections", "raft-replication", "raft-crash", "raft-check-quor
 
 def line(result: Result) -> str:
     """One line about an exploration."""
-    details = result.details
-    distinct, seconds = details["distinct"], details["local_step_seconds"]
-    assert isinstance(distinct, int)
-    assert isinstance(seconds, float)
+    details = result.get_details(ExplorationDetails)
+    distinct = details.distinct or 0
+    seconds = details.local_step_seconds or 0.0
     return (
-        f"{result.subject}: {result.verdict}, {distinct:,} distinct, {details['generated']:,} generated, "
-        f"{details['local_steps']:,} local steps in {seconds:.1f} s; {result.seconds:.1f} s in all; "
+        f"{result.subject}: {result.verdict}, {distinct:,} distinct, {details.generated:,} generated, "
+        f"{details.local_steps:,} local steps in {seconds:.1f} s; {result.seconds:.1f} s in all; "
         f"without local steps {distinct / (result.seconds - seconds):,.0f} distinct a second"
     )
 

@@ -16,7 +16,6 @@ import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager
-from typing import Any, cast
 
 from kubeproof.conformance.operators.campaign import is_starved
 from kubeproof.conformance.operators.harness.inputs import ORDERS, OperatorTest
@@ -27,6 +26,7 @@ from kubeproof.conformance.operators.oracles import Oracles
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.result import check_operator
 from kubeproof.conformance.operators.tester import Task, Tester
+from kubeproof.conformance.run.details.campaign import CampaignDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.processes import Processes
@@ -55,12 +55,13 @@ def campaigns_agree(file: str, command: Sequence[str], options: Options, count: 
     for _ in range(count):
         before = processor_s()
         result = check_operator(file, command, options, Limits())
-        spent, details = processor_s() - before, cast("dict[str, Any]", result.details)
-        groups = ["+".join(each["id"] for each in (group, *group["related"])) for group in details["groups"]]
+        spent = processor_s() - before
+        details = result.get_details(CampaignDetails)
+        groups = ["+".join(each.id for each in (group, *(group.related or ()))) for group in details.groups]
         results[result.verdict, *groups] += 1
         print(
-            f"{result.verdict}: {details['tests']} tests in {details['runs']} runs, {result.seconds:.0f} s; processor time:"
-            f" {details['processor_seconds'] / details['runs']:.2f} s a run, {spent / max(1, details['tests']):.2f} s a test"
+            f"{result.verdict}: {details.tests} tests in {details.runs} runs, {result.seconds:.0f} s; processor time:"
+            f" {details.processor_seconds / details.runs:.2f} s a run, {spent / max(1, details.tests):.2f} s a test"
             f" with setup, learning and replays; groups: {', '.join(groups) or 'none'}",
             flush=True,
         )

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import time
 
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.impl.cluster.client import Client
 from kubeproof.impl.cluster.cluster import Cluster
@@ -35,7 +36,7 @@ def checked_a_second() -> float:
     """Events a second, made and checked, not written."""
     begun = time.process_time()
     result = simulate("raft", nodes=5, seed=1, events=EVENTS, faults=("crash", "partition", "loss"))
-    return int(str(result.details["events"])) / (time.process_time() - begun)
+    return (result.get_details(SimulationDetails).events or 0) / (time.process_time() - begun)
 
 
 def main() -> None:

@@ -11,6 +11,7 @@ from typing import Any
 import msgspec
 
 from kubeproof.conformance.check import check_file
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.raft.simulation.demonstrate import demonstrate
 from kubeproof.conformance.systems.raft.simulation.registry import BUGS
@@ -104,12 +105,13 @@ def _command(arguments: Mapping[str, Any]) -> str:
 
 def _judged(path: Path) -> dict[str, object]:
     result = check_file(str(path), None, Limits())
+    details = result.get_details(CheckDetails)
     return {
         "sha256": sha256(path.read_bytes()).hexdigest(),
-        "events": result.details["events"],
+        "events": details.events,
         "verdict": result.verdict,
         "property": result.property,
-        "line": result.details["line"],
+        "line": details.line,
     }
 
 

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import Any, cast
+from typing import Any
+
+from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import formats
 from kubeproof.conformance.check.skipped import skipped_in
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation
 from kubeproof.conformance.run.format import (
     AnyFormat,
     CannotBeJudged,
@@ -88,7 +92,7 @@ def check_file(
 
 def _judge_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> Judged:
     judged = row.judge(folder, limits, **keywords)
-    return judged._replace(details={**judged.details, "skipped_files": skipped_in(folder, judged.files)})
+    return judged._replace(details=judged.details | CheckDetails(skipped_files=skipped_in(folder, judged.files)))
 
 
 def _keywords(
@@ -163,10 +167,11 @@ def check_merged(
     if not places:  # the evidence has its files
         return result
     evidence = []
-    for item in cast(Iterable[Mapping[str, Any]], result.details["evidence"]):
-        file, line = places[0](item["line"])
-        evidence.append({**item, "file": file, "line": line})
-    return replace(result, details={**result.details, "line": None, "evidence": evidence})
+    for item in result.get_details(CheckDetails).evidence or ():
+        assert item.line is not None
+        file, line = places[0](item.line)
+        evidence.append(Evidence(file, line, item.what))
+    return replace(result, details=result.details | CheckDetails(line=None, evidence=evidence))
 
 
 def _check(
@@ -182,19 +187,12 @@ def _check(
     message = ""
     remark = ""
     broken = None
-    details: dict[str, object] = {
-        "format": format_,
-        "events": 0,
-        "line": None,
-        "evidence": [],
-        "assumptions": 0,
-        "properties": {},
-    }
+    details = CheckDetails(format=format_, events=0, line=None, evidence=[], assumptions=0, properties={})
     checker: Checker | None = None
     found: list[Rejected] = []
     try:
         limits.check()
-        details["format"], open_ = recognised()
+        details.format, open_ = recognised()
         recording = open_()
         if isinstance(recording, Judged):
             if not recording.events:
@@ -215,16 +213,16 @@ def _check(
         verdict, broken, message = Verdict.VIOLATED, violation.property, violation.message
         details |= violation.details(subject)
         if found:
-            details["violations"] = [_described(subject, each) for each in found]
+            details.violations = [_described(subject, each) for each in found]
     except InvalidInput as error:
         verdict, message = Verdict.INVALID, shortened(str(error))
-        details["line"] = error.line
+        details.line = error.line
     except (LimitReached, WorkerLost, MemoryError) as limit:
         reason = "no memory left" if isinstance(limit, MemoryError) else str(limit)
         verdict, message = Verdict.UNKNOWN, f"{reason}; {checker.events if checker else 0} events were accepted"
     if checker is not None:
-        details["events"] = checker.events
-        details["assumptions"] = checker.assumptions
+        details.events = checker.events
+        details.assumptions = checker.assumptions
         if verdict in (Verdict.HOLDS, Verdict.VIOLATED):
             lacking = checker.not_judged() if isinstance(checker, Selective) else {}
             details |= judged_as((each.id for each in checker.judged()), [broken] if broken else (), lacking)
@@ -232,47 +230,32 @@ def _check(
     return substantiated(Result(subject, "check", verdict, broken, message, time.perf_counter() - begun, details))
 
 
-def _described(subject: str, violation: Rejected) -> dict[str, object]:
-    evidence = violation.details(subject)["evidence"]
-    return {"property": violation.property, "message": violation.message, "evidence": evidence}
+def _described(subject: str, violation: Rejected) -> PropertyViolation:
+    return PropertyViolation(violation.property, violation.message, violation.details(subject).evidence or [])
 
 
-def _result(subject: str, judged: Judged, seconds: float, details: Mapping[str, object]) -> Result:
+def _result(subject: str, judged: Judged, seconds: float, details: CheckDetails) -> Result:
     """The result of a recording that was judged as a whole."""
     first = judged.violations[0] if judged.violations else None
     verdicts = set(judged.properties.values())
     verdict = next((each for each in (Verdict.VIOLATED, Verdict.UNKNOWN) if each in verdicts), Verdict.HOLDS)
-    evidence = [each._asdict() for each in first.evidence] if first else []
+    evidence = [*first.evidence] if first else []
     message = "; ".join(filter(None, (first and shortened(first.reason), judged.remark)))
-    return Result(
-        subject,
-        "check",
-        verdict,
-        first and first.property,
-        message,
-        seconds,
-        {
-            **details,
-            "events": judged.events,
-            "line": evidence[0]["line"] if evidence and evidence[0]["file"] == subject else None,
-            "evidence": evidence,
-            "assumptions": judged.assumptions,
-            "properties": {name: each.value for name, each in judged.properties.items()},
-            "not_judged": dict(judged.not_judged),
-            "violations": [
-                {
-                    "property": each.property,
-                    "message": shortened(each.reason),
-                    "evidence": [item._asdict() for item in each.evidence],
-                    **({"guard": dict(each.guard)} if each.guard else {}),
-                    **({"advice": each.advice} if each.advice else {}),
-                }
-                for each in judged.violations
-            ],
-            **({"guard": dict(first.guard)} if first and first.guard else {}),
-            **judged.details,
-        },
+    violations = [
+        PropertyViolation(each.property, shortened(each.reason), [*each.evidence], each.guard or UNSET, each.advice or UNSET)
+        for each in judged.violations
+    ]
+    details |= CheckDetails(
+        events=judged.events,
+        line=evidence[0].line if evidence and evidence[0].file == subject else None,
+        evidence=evidence,
+        assumptions=judged.assumptions,
+        properties=dict(judged.properties),
+        not_judged=dict(judged.not_judged),
+        violations=violations,
+        guard=violations[0].guard if violations else UNSET,
     )
+    return Result(subject, "check", verdict, first and first.property, message, seconds, details | judged.details)
 
 
 def _judge(recording: Opened, limits: Limits, found: list[Rejected] | None) -> None:

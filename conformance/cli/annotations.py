@@ -5,7 +5,7 @@ They go to stderr, where they do not mix with `--json`.
 
 from __future__ import annotations
 
-from kubeproof.conformance.cli.output import counted_as, findings_of, place_of, story_of
+from kubeproof.conformance.cli.output import counted_as, findings_of, place_of
 from kubeproof.conformance.cli.repository import relate_to_root
 from kubeproof.conformance.cli.sarif import LEVELS
 from kubeproof.conformance.report.results import event_of
@@ -19,13 +19,15 @@ ESCAPED_IN_PROPERTIES = {**ESCAPED, ":": "%3A", ",": "%2C"}
 def annotate(result: Result) -> None:
     """Print an annotation for each finding of a result that does not hold."""
     level = LEVELS.get(counted_as(result))
-    for finding in findings_of(result) if level else ():
-        path, line = place_of(finding)
+    if level is None:
+        return
+    for finding, place, story in findings_of(result):
+        path, line = place_of(finding, place)
         title = ": ".join(text for text in (finding.verdict.value, finding.property) if text)
         event = f" on {event_of(finding)}" if event_of(finding) else ""
         properties = {"file": relate_to_root(path), "line": str(line), "title": title + event}
         shown = ",".join(f"{name}={_escaped(value, ESCAPED_IN_PROPERTIES)}" for name, value in properties.items())
-        text = (finding.message or finding.subject) + story_of(finding)
+        text = "\n".join([finding.message or finding.subject, *story])
         command = escape(f"{level} {shown}::{_escaped(text, ESCAPED)}")
         print(f"::{command}", file=get_unescaped_stderr(), flush=True)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import click
 
@@ -11,6 +11,7 @@ from kubeproof.conformance.cli.options import cluster_option, limit_options
 from kubeproof.conformance.cli.output import Report, row
 from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.report.results import coloured, lines_for_people, printable
+from kubeproof.conformance.run.details.exploration import BugDetails
 from kubeproof.conformance.run.verdict import Result
 
 if TYPE_CHECKING:
@@ -54,11 +55,12 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
     header = iter([" " * 10 + row(*heads)])  # the first row uses it up
 
     def lines(result: Result) -> list[str]:
-        if "steps" not in result.details:
+        details = result.details
+        if not isinstance(details, BugDetails):
             return lines_for_people(result)
-        found = str(result.details["reference"]), str(result.property), result.details["steps"], result.details["states"]
+        found = details.reference, str(result.property), details.steps, details.states
         cells = row((result.subject, name), *zip(found, (source, broken, 5, 11), strict=True), (f"{result.seconds:.1f} s", 0))
-        below = [result.message, *(_counterexample(result) if ids else ())]
+        below = [result.message, *(_counterexample(details) if ids else ())]
         return [*header, f"{coloured(result.verdict)}  {cells}", *[f"          {printable(each)}" for each in below if each]]
 
     chosen = list(ids)
@@ -70,9 +72,8 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
     return report.judge("bug", chosen, judge, lines, cluster or local_processes(len(chosen)))
 
 
-def _counterexample(result: Result) -> list[str]:
+def _counterexample(details: BugDetails) -> list[str]:
     """Return the violation that the bug causes, the steps that lead to it, and the command that replays them."""
-    details = result.details
-    if details["replay"] is None:
+    if details.replay is None:
         return []
-    return [f"with the bug: {details['violation']}", *cast(list[str], details["story"]), f"replay: {details['replay']}"]
+    return [f"with the bug: {details.violation}", *details.story, f"replay: {details.replay}"]

@@ -11,6 +11,7 @@ import msgspec
 from kubeproof.conformance.cli.options import engine_options, set_option, threads_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
 
@@ -71,7 +72,9 @@ def compare(
 def comparison_lines(result: Result) -> list[str]:
     """The differing fields of each cause, the first step in which they differ, and both values of each field."""
     lines = lines_for_people(result)
-    causes: Any = result.details.get("differences", [])
+    if not isinstance(result.details, ComparisonDetails):
+        return lines
+    causes = result.details.differences
     for cause in causes[:CAUSES_SHOWN]:
         lines += [INDENT + printable(line) for line in _lines(cause)]
     if len(causes) > CAUSES_SHOWN:
@@ -79,14 +82,14 @@ def comparison_lines(result: Result) -> list[str]:
     return lines
 
 
-def _lines(cause: Any) -> Iterator[str]:
-    first = cause["first"]
-    yield f"{cause['count']:,} times: {', '.join(cause['fields'])}"
-    for step, each in enumerate(first.get("history", ()), 1):
-        yield f"  {step}. member {first['member']}: {_text(each)}"
-    yield f"  member {first['member']}: {_text(first['event'])}"
-    for field in cause["fields"]:
-        yield f"    {field}: ours {_text(_at(first['ours'], field))}, theirs {_text(_at(first['theirs'], field))}"
+def _lines(cause: DifferenceGroup) -> Iterator[str]:
+    first = cause.first
+    yield f"{cause.count:,} times: {', '.join(cause.fields)}"
+    for step, event in enumerate(first.history or (), 1):
+        yield f"  {step}. member {first.member}: {_text(event)}"
+    yield f"  member {first.member}: {_text(first.event)}"
+    for field in cause.fields:
+        yield f"    {field}: ours {_text(_at(first.ours, field))}, theirs {_text(_at(first.theirs, field))}"
 
 
 def _at(value: Any, field: str) -> Any:

@@ -10,6 +10,7 @@ from kubeproof.conformance.cli.durations import Duration
 from kubeproof.conformance.cli.options import report_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.timing import format_timing
+from kubeproof.conformance.run.details.timing import FailoverTimes, TimingDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 
@@ -43,14 +44,13 @@ def failover_time(lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio
         found = [*failures(timing, ratio)]
         unsafe = [each.name for each in found if each.together is not None and each.name != "pause"]
         rows = {
-            each.name: {"first": float(each.alone.first), "last": float(each.alone.last), "together": _number(each.together)}
-            for each in found
+            each.name: FailoverTimes(float(each.alone.first), float(each.alone.last), _number(each.together)) for each in found
         }
         message = (
             f"two leaders are possible after: {', '.join(unsafe)}" if unsafe else "two leaders are possible only after a pause"
         )
         verdict = Verdict.VIOLATED if unsafe else Verdict.HOLDS
-        details: dict[str, object] = {"failures": rows, "outage_survived": float(outage_survived(timing, ratio))}
+        details = TimingDetails(rows, float(outage_survived(timing, ratio)))
         return Result(subject, "timing", verdict, "one_leader" if unsafe else None, message, details=details)
 
     return report.judge("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], judge, format_timing)

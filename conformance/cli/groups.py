@@ -6,13 +6,14 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import groupby
-from typing import Any, cast
 
 import click
 
 from kubeproof.conformance.cli.output import Job, Report, counted_as
 from kubeproof.conformance.report.hazards import hazards_of
 from kubeproof.conformance.report.results import Lines, coloured, printable
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import ENDED_EARLY, unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
@@ -76,20 +77,18 @@ def _print_line(
 
 def _caveats(results: Sequence[Result]) -> Iterator[str]:
     """Yield what `holds` does not say: hazards, accepted violations, and what was not checked for at least one subject."""
+    manifests = [result.details for result in results if isinstance(result.details, ManifestsDetails)]
+    checks = [result.details for result in results if isinstance(result.details, CheckDetails)]
     found = {
-        "hazards reachable": [each["id"] for result in results for each in hazards_of(result)],
-        "accepted violations": [each["property"] for each in _listed(results, "accepted_violations")],
+        "hazards reachable": [hazard.id for result in results for hazard in hazards_of(result)],
+        "accepted violations": [violation.property for details in manifests for violation in details.accepted_violations],
         "not checked": [name for result in results for name, why in unchecked(result).items() if not why.startswith(ENDED_EARLY)],
-        "skipped, not recognised": _listed(results, "skipped_files"),
+        "skipped, not recognised": [file for details in checks for file in details.skipped_files or ()],
     }
     for title, repeated in found.items():
         if names := [*dict.fromkeys(repeated)]:
             more = f" and {len(names) - NAMED_MAX:,} more" if len(names) > NAMED_MAX else ""
             yield f"{title}: {', '.join(names[:NAMED_MAX])}{more}"
-
-
-def _listed(results: Sequence[Result], field: str) -> list[Any]:
-    return [each for result in results for each in cast(Iterable[Any], result.details.get(field) or ())]
 
 
 def _total(results: Sequence[Result]) -> str:

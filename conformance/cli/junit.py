@@ -16,6 +16,8 @@ from kubeproof.conformance.report.hazards import summary_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.report.results import check_lines, event_of, printable, title_of
 from kubeproof.conformance.report.store import store_lines
+from kubeproof.conformance.run.details.campaign import ComponentDetails
+from kubeproof.conformance.run.details.store import StoreDetails
 from kubeproof.conformance.run.terminal import escape
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -33,8 +35,9 @@ def write_junit(file: BinaryIO, results: Sequence[Result]) -> None:
         time = f"{result.seconds:.3f}"
         case = ElementTree.SubElement(suite, "testcase", classname=f"kubeproof.{result.kind}", name=name, time=time)
         text = escape("\n".join(map(click.unstyle, _lines(result))))
-        if (first := findings_of(result)[0]) is not result:
-            path, line = place_of(first)
+        first = findings_of(result)[0]
+        if first.place is not None:
+            path, line = place_of(first.result, first.place)
             case.attrib |= {"file": printable(relate_to_root(path)), "line": str(line)}
         if outcome is None:
             ElementTree.SubElement(case, "system-out").text = text
@@ -49,9 +52,9 @@ def _lines(result: Result) -> list[str]:
         return exploration_lines(result)
     if result.kind == "operator":
         return operator_lines(result)
-    if "component" in result.details:
+    if isinstance(result.details, ComponentDetails):
         return component_lines(result)
-    if "needs" in result.details:
+    if isinstance(result.details, StoreDetails):
         return store_lines(result)
     if not event_of(result):
         return check_lines(result)

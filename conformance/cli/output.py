@@ -6,14 +6,19 @@ import json
 import os
 import re
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple, cast
+from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 from kubeproof.conformance.cli.repository import relate_to_root
+from kubeproof.conformance.report.fields import get_counterexample, get_evidence, get_line, get_run
 from kubeproof.conformance.report.results import Lines, lines_for_people, printable
+from kubeproof.conformance.run.details.campaign import CampaignDetails, PlanViolation
+from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
+from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place
+from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.internal_errors import PREFIX, report_internal_error
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import names_of, requiring, substantiated, unmatched
@@ -35,17 +40,17 @@ def row(*cells: tuple[object, int]) -> str:
     return "  ".join(texts).rstrip()
 
 
-def place_of(result: Result) -> tuple[str, int]:
-    """The file and line that show the result best. Line 1 stands for the whole file.
+def place_of(result: Result, place: Place | None = None) -> tuple[str, int]:
+    """Return the file and line at which CI shows a result, or its finding at `place`. Line 1 stands for the whole file.
 
     A scenario or a model is shown at its own file, which is in the repository, and not at its counterexample.
     """
     if result.kind == "manifests":
         from kubeproof.conformance.cli.places import locate_result
 
-        return locate_result(result)
-    path, line = _read_place(result)
-    is_kept_outside = path == result.details.get("counterexample") and os.path.isabs(relate_to_root(path))
+        return locate_result(result, place)
+    path, line = (place.file, place.line or 1) if place else _read_place(result)
+    is_kept_outside = path == get_counterexample(result) and os.path.isabs(relate_to_root(path))
     if is_kept_outside or not os.path.isfile(path):  # Code hosts show nothing there, nor at a pattern, a folder or a name.
         from kubeproof.conformance.scenarios.project import find_configuration
 
@@ -55,38 +60,49 @@ def place_of(result: Result) -> tuple[str, int]:
 
 
 def _read_place(result: Result) -> tuple[str, int]:
-    evidence = cast(Iterable[Mapping[str, object]], result.details.get("evidence") or ())
-    line = result.details.get("line") or next((item["line"] for item in evidence if item["line"]), None)
+    details = result.details
+    evidence = get_evidence(result)
+    line = get_line(result) or next((item.line for item in evidence if item.line), None)
     own = re.sub(r"\.py:\w+$", ".py", result.subject)  # a model may be FILE.py:NAME
     if line is None and os.path.isfile(own):
         return own, 1
-    if line is None and (at := cast(Mapping[str, int], result.details.get("at"))):
-        return str(result.details["counterexample"]), at["line"]
-    file = next((item["file"] for item in evidence if item["line"] == line and item.get("file")), None)
-    return str(file or result.details.get("counterexample") or result.details.get("run") or result.subject), int(str(line or 1))
+    if line is None and isinstance(details, ExplorationDetails) and details.at and details.counterexample:
+        return details.counterexample, details.at.line
+    file = next((item.file for item in evidence if item.line == line and item.file), None)
+    return file or get_run(result) or result.subject, line or 1
 
 
-def findings_of(result: Result) -> list[Result]:
-    """Return a result for each violation, if each has a file and line of its own. Otherwise the result is its only finding."""
-    violations = cast(Sequence[Mapping[str, Any]], result.details.get("violations") or ())
-    if result.verdict is not Verdict.VIOLATED or result.kind == "check" or not all(each.get("file") for each in violations):
-        return [result]
-    return [_finding(result, each) for each in violations] or [result]
+class Finding(NamedTuple):
+    """What becomes one annotation in CI: a whole result, or one of its violations."""
+
+    result: Result
+    """The result, with the property and the message of this violation."""
+    place: Place | None = None
+    """Where the violation is written; None for a whole result."""
+    story: Sequence[str] = ()
+    """The lines that follow the message."""
 
 
-def _finding(result: Result, violation: Mapping[str, Any]) -> Result:
-    file = violation["file"]
-    line = violation["line"] or 1
-    place: Mapping[str, Any] = next(iter(violation.get("places", ())), {})
-    story = [item["what"] for item in violation.get("evidence", ()) if item["line"] is None]
-    advice = [f"fix: {each['what']}" for each in violation.get("suggestions", ())]
-    details = {**result.details, "line": line, "evidence": [{**place, "file": file, "line": line}], "story": [*story, *advice]}
-    return replace(result, property=violation["property"], message=violation["message"], details=details)
+def findings_of(result: Result) -> list[Finding]:
+    """Return a finding for each violation, if each has a file of its own. Otherwise the result is its only finding."""
+    details = result.details
+    if isinstance(details, BugDetails):
+        return [Finding(result, story=details.story)]
+    if result.verdict is Verdict.VIOLATED and isinstance(details, ManifestsDetails | CampaignDetails):
+        violations: Sequence[ManifestViolation | PlanViolation] = details.violations
+        if violations and all(violation.file for violation in violations):
+            return [_make_finding(result, violation) for violation in violations]
+    return [Finding(result)]
 
 
-def story_of(finding: Result) -> str:
-    """Return the lines that follow the message of a finding."""
-    return "".join(f"\n{line}" for line in cast(Iterable[str], finding.details.get("story", ())))
+def _make_finding(result: Result, violation: ManifestViolation | PlanViolation) -> Finding:
+    story = [item.what for item in violation.evidence if item.line is None]
+    if isinstance(violation, ManifestViolation):
+        place = violation.places[0]
+        story += [f"fix: {suggestion.what}" for suggestion in violation.suggestions or ()]
+    else:
+        place = Place(violation.property, violation.file, violation.line)
+    return Finding(replace(result, property=violation.property, message=violation.message), place, story)
 
 
 Judge = Callable[[str, Limits], Result]
@@ -200,8 +216,12 @@ class Report:
 
 def counted_as(result: Result) -> Verdict:
     """The verdict for the exit code and for CI. A scenario or mutant that holds but should be violated has failed."""
-    expected = result.details.get("expected")
-    if result.kind == "mutant" and result.verdict == expected:
-        return Verdict.HOLDS
-    misses_violation = expected == Verdict.VIOLATED and (result.kind == "mutant" or result.details.get("as_expected") is False)
+    details = result.details
+    misses_violation = False
+    if isinstance(details, MutantDetails):
+        if result.verdict is details.expected:
+            return Verdict.HOLDS
+        misses_violation = details.expected is Verdict.VIOLATED
+    elif isinstance(details, ExplorationDetails):
+        misses_violation = details.expected is Verdict.VIOLATED and details.as_expected is False
     return Verdict.VIOLATED if result.verdict is Verdict.HOLDS and misses_violation else result.verdict

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
-from typing import Any, cast
 
+from kubeproof.conformance.report.fields import get_evidence
+from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.scenarios.project import FILE, OWN_FILE
@@ -21,20 +22,21 @@ PLACE = re.compile(r"(.+?)(?::(\d+))?: ")
 """How a message about bad input starts."""
 
 
-def locate_result(result: Result) -> Location:
-    """Return the most exact place that exists. Without any, it is the one that the result names."""
-    evidence = cast(Sequence[Mapping[str, Any]], result.details.get("evidence") or ())
-    place = next((each for each in evidence if each.get("file")), {})
-    named = Location(place.get("file", result.subject), place.get("line") or 1)
-    fallback = Location(place["source"], 1) if place.get("source") else named
+def locate_result(result: Result, place: Place | None = None) -> Location:
+    """Return the most exact location that exists for a result, or for its finding at `place`; or else the one that it names."""
+    if place is None:
+        places = (Place(item.what, item.file, item.line) for item in get_evidence(result) if item.file)
+        place = next(places, Place("", result.subject, None))
+    named = Location(place.file, place.line or 1)
+    fallback = Location(place.source, 1) if place.source else named
     return next((each for each in _guess(result, named, place) if os.path.isfile(each.file)), fallback)
 
 
-def _guess(result: Result, named: Location, place: Mapping[str, Any]) -> Iterator[Location]:
+def _guess(result: Result, named: Location, place: Place) -> Iterator[Location]:
     yield named
-    if place.get("what"):  # The manifests came through a pipe or from a command.
-        kind, _, name = place["what"].partition(" ")
-        yield from _find_object(kind, name.rpartition("/")[2], place.get("source"))
+    if place.what:  # The manifests came through a pipe or from a command.
+        kind, _, name = place.what.partition(" ")
+        yield from _find_object(kind, name.rpartition("/")[2], place.source)
     if found := PLACE.match(result.message):
         yield Location(found[1], int(found[2] or 1))
     if found := re.search(r"\(([^()]+?):(\d+)", result.message):  # an object that was left out

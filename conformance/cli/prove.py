@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 import click
+from msgspec import UNSET
 
 from kubeproof.conformance.cli.completion import completing
 from kubeproof.conformance.cli.options import cluster_option, engine_options
 from kubeproof.conformance.cli.output import Report, row
 from kubeproof.conformance.cli.progress import progress
 from kubeproof.conformance.report.results import coloured, printable
+from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.properties import counted
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -99,7 +101,8 @@ def prove(
                 show("")
             results.append(report.print(result, lambda each: lines(each, explain)))
     if not report.as_json:
-        for source in dict.fromkeys(each.details["strengthening"] for each in results if "strengthening" in each.details):
+        proofs = [result.details for result in results if isinstance(result.details, ProofDetails)]
+        for source in dict.fromkeys(proof.strengthening for proof in proofs if proof.strengthening):
             click.echo(f"\n# These invariants were found and proven. Paste them into the file to keep the proof.\n{source}")
     return report.end(results)
 
@@ -142,40 +145,47 @@ def _counted(show: Callable[[str], None]) -> Progress:
 def proof_lines(result: Result, explain: bool) -> list[str]:
     """A property with its obligations, the proved ones and the CPU time. With `explain`, also its sentence and dependencies."""
     details = result.details
-    if "obligations" not in details or (details.get("evidence") and result.verdict is Verdict.INVALID):
+    if not isinstance(details, ProofDetails) or (details.evidence and result.verdict is Verdict.INVALID):
         return [f"{coloured(result.verdict)}  {printable(result.message)}"]
-    counts = (details["obligations"], 6), ("obligations", 0), (details["proved"], 6), ("proved", 0)
-    if "steps" in details:  # A run has refuted it.
-        counts = (details["steps"], 6), ("steps      ", 0), ("", 6), ("      ", 0)
-    cells = row((result.subject, NAME), *counts, (counted(result), 0), (f"{result.seconds:6.1f} s  {_of_second(details)}", 0))
+    counts = [(details.obligations, 6), ("obligations", 0), (details.proved, 6), ("proved", 0)]
+    if details.steps is not UNSET:  # A run has refuted it.
+        counts = [(details.steps, 6), ("steps      ", 0), ("", 6), ("      ", 0)]
+    confirmed = "" if details.confirmed is UNSET else f"{details.confirmed:,} confirmed"
+    cells = row((result.subject, NAME), *counts, (counted(result), 0), (f"{result.seconds:6.1f} s  {confirmed}", 0))
     lines = [f"{coloured(result.verdict)}  {cells}", *_wrong(result)]
     if explain:
-        assumes = cast(Sequence[str], details.get("assumes") or ())
-        rests_on = cast(Sequence[str], details.get("rests_on") or ())
-        lines += [f"{INDENT}{details['sentence']}"] if details.get("sentence") else []
-        lines += [f"{INDENT}source: {details['source']}; strength: {details['strength']}"] if details.get("source") else []
-        lines += [f"{INDENT}assumes: {each}" for each in assumes]
-        lines += [f"{INDENT}rests on: {', '.join(rests_on)}"] if rests_on else []
-        lines += [f"{INDENT}outside EPR: {each}" for each in cast(Sequence[str], details.get("outside_epr") or ())]
+        lines += [INDENT + line for line in _explain_proof(details)]
     return lines
+
+
+def _explain_proof(details: ProofDetails) -> Iterator[str]:
+    if details.sentence:
+        yield details.sentence
+    if details.source:
+        # The prover sets the strength, and never gets a custom property that a run has refuted.
+        strength = f"; strength: {details.strength}" if details.strength else ""
+        yield f"source: {details.source}{strength}"
+    for assumption in details.assumes or ():
+        yield f"assumes: {assumption}"
+    if details.rests_on:
+        yield f"rests on: {', '.join(details.rests_on)}"
+    for obligation in details.outside_epr or ():
+        yield f"outside EPR: {obligation}"
 
 
 def mutant_lines(result: Result, explain: bool) -> list[str]:
     """An incorrect protocol and the property that it violates. With `explain`, also the reason."""
-    details = result.details
-    expected = result.verdict == details["expected"]
+    details = result.get_details(MutantDetails)
+    outcome = "as expected" if result.verdict is details.expected else "NOT AS EXPECTED"
     cells = row((result.subject, 56), (result.property or "nothing breaks", 30))
-    lines = [f"{coloured(result.verdict)}  {cells}  {'as expected' if expected else 'NOT AS EXPECTED'}", *_wrong(result, explain)]
-    return [*lines, *([f"{INDENT}{details['sentence']}"] if explain and details.get("sentence") else [])]
+    lines = [f"{coloured(result.verdict)}  {cells}  {outcome}", *_wrong(result, explain)]
+    if explain and details.sentence:
+        lines.append(INDENT + details.sentence)
+    return lines
 
 
 def _wrong(result: Result, show_picture: bool = True) -> list[str]:
     lines = [f"{INDENT}{printable(result.message)}"] if result.message else []
     if show_picture and result.verdict is not Verdict.HOLDS:
-        lines += [f"{INDENT}{each}" for each in cast(Sequence[str], result.details.get("picture") or ())]
+        lines += [INDENT + line for line in result.get_details(SolverDetails).picture or ()]
     return lines
-
-
-def _of_second(details: Mapping[str, object]) -> str:
-    confirmed = details.get("confirmed")
-    return "" if confirmed is None else f"{confirmed:,} confirmed"

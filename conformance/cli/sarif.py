@@ -10,10 +10,11 @@ from pathlib import Path
 from typing import BinaryIO
 from urllib.parse import quote
 
-from kubeproof.conformance.cli.output import counted_as, findings_of, place_of, story_of
+from kubeproof.conformance.cli.output import Finding, counted_as, findings_of, place_of
 from kubeproof.conformance.cli.repository import relate_to_root
-from kubeproof.conformance.report.hazards import Hazard, hazards_of, story_of_hazard
+from kubeproof.conformance.report.hazards import hazards_of, story_of_hazard
 from kubeproof.conformance.report.results import title_of
+from kubeproof.conformance.run.details.exploration import ExploredHazard
 from kubeproof.conformance.run.properties import checked, counted, unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -31,9 +32,9 @@ def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
     from importlib.metadata import version  # slow to import, and all commands import this module
 
     failed = [each for result in results if counted_as(result) in LEVELS for each in findings_of(result)]
-    rules = [*{_rule(result): _described(result) for result in failed}.values()]
+    rules = [*{_rule(finding.result): _described(finding.result) for finding in failed}.values()]
     hazards = [(result, each) for result in results for each in hazards_of(result)]
-    rules += {each["id"]: _hazard_rule(each) for _, each in hazards}.values()
+    rules += {hazard.id: _hazard_rule(hazard) for _, hazard in hazards}.values()
     driver = {"name": "kubeproof", "version": version("kubeproof"), "rules": rules}
     subjects = [
         {"subject": title_of(each), "verdict": each.verdict.value, "checked": [*checked(each)], "notChecked": unchecked(each)}
@@ -59,32 +60,37 @@ def _described(result: Result) -> dict[str, object]:
     return {"id": _rule(result), **{name: {"text": text} for name, text in texts.items()}}
 
 
-def _shown(result: Result) -> dict[str, object]:
-    path, line = place_of(result)
+def _shown(finding: Finding) -> dict[str, object]:
+    result = finding.result
+    path, line = place_of(result, finding.place)
     location = {"artifactLocation": {"uri": _uri(path)}, "region": {"startLine": line}}
     what = f"{title_of(result)}: {result.message or result.property or result.verdict.value}"
+    if counts := counted(result):
+        what += f" ({counts})"
     return {
         "ruleId": _rule(result),
         "level": LEVELS[counted_as(result)],
-        "message": {"text": (f"{what} ({counted(result)})" if counted(result) else what) + story_of(result)},
+        "message": {"text": "\n".join([what, *finding.story])},
         "locations": [{"physicalLocation": location}],
     }
 
 
-def _hazard_rule(hazard: Hazard) -> dict[str, object]:
-    advice = f"Prevented by: {hazard['prevention'] or 'not known'}. --forbid {hazard['id']} makes it a violation."
-    texts = {"shortDescription": f"{hazard['id']} is reachable", "fullDescription": hazard["sentence"], "help": advice}
-    return {"id": f"hazard/{hazard['id']}", **{name: {"text": text} for name, text in texts.items()}}
+def _hazard_rule(hazard: ExploredHazard) -> dict[str, object]:
+    advice = f"Prevented by: {hazard.prevention or 'not known'}. --forbid {hazard.id} makes it a violation."
+    texts = {"shortDescription": f"{hazard.id} is reachable", "fullDescription": hazard.sentence, "help": advice}
+    return {"id": f"hazard/{hazard.id}", **{name: {"text": text} for name, text in texts.items()}}
 
 
-def _hazard(result: Result, hazard: Hazard) -> dict[str, object]:
+def _hazard(result: Result, hazard: ExploredHazard) -> dict[str, object]:
     """A warning at the user's scenario file, or else at the last step in the hazard's Run."""
     path, line = place_of(result)
-    path, line = (path, line) if os.path.isfile(path) else (hazard["run"], hazard.get("line", 1))
+    if hazard.run and not os.path.isfile(path):
+        path = hazard.run
+        line = hazard.line or 1
     return {
-        "ruleId": f"hazard/{hazard['id']}",
+        "ruleId": f"hazard/{hazard.id}",
         "level": "warning",
-        "message": {"text": "\n".join([f"{result.subject}: {hazard['sentence']}", *story_of_hazard(hazard)])},
+        "message": {"text": "\n".join([f"{result.subject}: {hazard.sentence}", *story_of_hazard(hazard)])},
         "locations": [{"physicalLocation": {"artifactLocation": {"uri": _uri(path)}, "region": {"startLine": line}}}],
     }
 

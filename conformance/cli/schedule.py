@@ -7,6 +7,7 @@ import click
 from kubeproof.conformance.cli.options import limit_options
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.run.details.placement import PlacementDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
 
@@ -53,7 +54,7 @@ def schedule(
     from kubeproof.conformance.schedule.table import table
 
     def lines(result: Result) -> list[str]:
-        rows = table(result.details) if "refused" in result.details else []
+        rows = table(result.details) if isinstance(result.details, PlacementDetails) else []
         return [*lines_for_people(result), *map(printable, rows)]
 
     def judge(wanted: str, limits: Limits) -> Result:

@@ -22,6 +22,7 @@ from kubeproof.conformance.cli.prove import proof_lines
 from kubeproof.conformance.cli.replay import replayed
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.report.results import check_lines
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.unfinished import UnfinishedResults, stamp_of
 from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
@@ -190,7 +191,7 @@ def _job(subject: Subject, threads: int | None = None, *, keep_steps: bool = Fal
 
     def check(path: str, limits: Limits) -> Result:
         result = check_file(path, None, limits, jobs=available_processors())
-        return replace(result, details={**result.details, "replay": shlex.join(["kubeproof", "check", path])})
+        return replace(result, details=result.details | CheckDetails(replay=shlex.join(["kubeproof", "check", path])))
 
     match subject.kind:
         case "check":

@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
 
 from kubeproof.conformance.conform.campaign import ComponentCampaign, Subject, read_known_hazards
 from kubeproof.conformance.conform.components import Component, find_version
@@ -20,10 +18,17 @@ from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.plan import Plan, read_plan
 from kubeproof.conformance.operators.result import DECIDED, run_campaign
+from kubeproof.conformance.run.details.campaign import (
+    CampaignDetails,
+    ComponentDetails,
+    FaultRow,
+    KnownHazard,
+    ReferenceDifference,
+)
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import require_known, similar
 from kubeproof.conformance.run.properties import judged_as
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
 from kubeproof.conformance.systems.kubernetes.rules.checker import all_rules
 
@@ -36,20 +41,19 @@ def check_component(name: str, subject: Subject, options: Options, limits: Limit
     campaign = ComponentCampaign(name, _read(name, subject.component), subject, options, limits)
     result = run_campaign(campaign, KIND)
     hazards = [*_list_hazards(campaign)]
-    details = {
-        **result.details,
-        "component": subject.component.name,
-        "version": find_version(campaign.probe) if campaign.probe else None,
-        "hazards": hazards,
-        "differences": _list_differences(campaign),
-        "table": _tabulate(campaign),
-        **_decide_properties(campaign, result),
-    }
+    details = ComponentDetails(
+        component=subject.component.name,
+        version=find_version(campaign.probe) if campaign.probe else None,
+        hazards=hazards,
+        differences=_list_differences(campaign),
+        table=_tabulate(campaign),
+    )
+    details |= result.details | _decide_properties(campaign, result)
     message = result.message
     if result.verdict is Verdict.HOLDS and (gaps := _list_unreadable(campaign)):
         result = replace(result, verdict=Verdict.UNKNOWN)
         message = "; ".join(gaps)
-        details["gaps"] = gaps
+        details.gaps = gaps
     if result.verdict is Verdict.HOLDS and hazards:
         message = f"apart from {counted(len(hazards), 'known hazard')}, {message}"
     return replace(result, subject=name, message=message, details=details)
@@ -84,27 +88,27 @@ def _list_unreadable(campaign: ComponentCampaign) -> list[str]:
     return [f"{name} was not checked: {reason}" for name, reason in campaign.unchecked_rules.items() if name in required]
 
 
-def _list_hazards(campaign: ComponentCampaign) -> Iterator[dict[str, Any]]:
+def _list_hazards(campaign: ComponentCampaign) -> Iterator[KnownHazard]:
     """The known hazards that have occurred, each with its simplest test."""
     kinds = campaign.samples[0].kinds if campaign.samples else {}
     for name, hazard in campaign.hazards.items():
         if cases := [each.case for each in campaign.ledger.having(Status.PASSED) if name in _get_hazards(each)]:
-            yield {
-                "id": name,
-                "effect": hazard.effect,
-                "when": sorted(hazard.when),
-                "see": hazard.see,
-                "fault": ", then ".join(describe(each, kinds, campaign.operator.title) for each in cases[0].faults) or None,
-                "faults": [*map(str, cases)],
-                "replay": shlex.join(campaign.replay_words(cases[0], name)),
-            }
+            yield KnownHazard(
+                id=name,
+                effect=hazard.effect,
+                when=sorted(hazard.when),
+                see=hazard.see,
+                fault=", then ".join(describe(each, kinds, campaign.operator.title) for each in cases[0].faults) or None,
+                faults=[*map(str, cases)],
+                replay=shlex.join(campaign.replay_words(cases[0], name)),
+            )
 
 
 def _get_hazards(entry: Entry) -> list[str]:
     return [*entry.passed.hazards] if entry.passed else []
 
 
-def _list_differences(campaign: ComponentCampaign) -> list[dict[str, Any]]:
+def _list_differences(campaign: ComponentCampaign) -> list[ReferenceDifference]:
     """Each difference from the reference with its tests. Those that change a verdict come first, and those of a status last."""
     tests: dict[str, list[str]] = {}
     decisive: set[str] = set()
@@ -115,25 +119,31 @@ def _list_differences(campaign: ComponentCampaign) -> list[dict[str, Any]]:
             if not comparison.agrees:
                 decisive.add(comparison.differences[0])
     return [
-        {"message": f"{text} ({counted(len(tests[text]), 'test')}, such as `{tests[text][0]}`)", "faults": tests[text]}
+        ReferenceDifference(f"{text} ({counted(len(tests[text]), 'test')}, such as `{tests[text][0]}`)", tests[text])
         for text in sorted(tests, key=lambda text: (text not in decisive, text.startswith(OF_STATUS)))
     ]
 
 
-def _tabulate(campaign: ComponentCampaign) -> list[dict[str, Any]]:
-    """A row for each kind of fault."""
-    rows: dict[str, Counter[str]] = {}
+def _tabulate(campaign: ComponentCampaign) -> list[FaultRow]:
+    """Return a row for each kind of fault."""
+    rows: dict[str, FaultRow] = {}
     for entry in campaign.ledger.having(*DECIDED):
-        row = rows.setdefault(entry.case.kinds, Counter(tests=0, hold=0, hazards=0, failed=0, compared=0, agree=0))
-        row["tests"] += 1
-        row["failed" if entry.failure else "hazards" if _get_hazards(entry) else "hold"] += 1
+        row = rows.setdefault(entry.case.kinds, FaultRow(entry.case.kinds))
+        row.tests += 1
+        if entry.failure:
+            row.failed += 1
+        elif _get_hazards(entry):
+            row.hazards += 1
+        else:
+            row.hold += 1
         if comparison := campaign.comparisons.get(entry.case):
-            row["compared"] += 1
-            row["agree"] += comparison.agrees
-    return [{"fault": kinds, **row} for kinds, row in rows.items()]
+            row.compared += 1
+            if comparison.agrees:
+                row.agree += 1
+    return [*rows.values()]
 
 
-def _decide_properties(campaign: ComponentCampaign, result: Result) -> dict[str, object]:
+def _decide_properties(campaign: ComponentCampaign, result: Result) -> Details:
     """All tests run to their ends, so one violation leaves the other properties checked. A hazard never holds."""
     names = [*PROPERTIES, *(each.name for each in campaign.plan.invariants), *sorted(campaign.checked_rules)]
     violated: list[str] = []
@@ -142,7 +152,7 @@ def _decide_properties(campaign: ComponentCampaign, result: Result) -> dict[str,
         found = [finding.property for each in members if each.failure for finding in each.failure.findings]
         if any(each.status is Status.CONFIRMED for each in members):
             violated += found
-    if result.details["gaps"]:
+    if result.get_details(CampaignDetails).gaps:
         lacking |= dict.fromkeys(names, "the campaign is incomplete")
     for name, hazard in campaign.hazards.items():
         if name in names or name in lacking:

@@ -7,7 +7,9 @@ from kubeproof.conformance.histories.explain import Explanation, described
 from kubeproof.conformance.histories.history import NEVER, History, Operation
 from kubeproof.conformance.histories.judge import judge
 from kubeproof.conformance.histories.model import Model
-from kubeproof.conformance.run.format import Evidence, Judged, Violation
+from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.format import Judged, Violation
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict, shortened
 
@@ -27,14 +29,14 @@ def judged(path: str, model: Model, history: History, limits: Limits) -> Judged:
     violation = Violation(LINEARIZABLE, reason, _evidence(path, model, explanation))
     prefix = [described(model, each) for each in explanation.prefix]
     core = [_shown(model, each) for each in explanation.core]
-    return Judged(len(history), {LINEARIZABLE: verdict}, [violation], details={"legal_prefix": prefix, "core": core})
+    return Judged(len(history), {LINEARIZABLE: verdict}, [violation], details=CheckDetails(legal_prefix=prefix, core=core))
 
 
-def _shown(model: Model, operation: Operation) -> dict[str, object]:
+def _shown(model: Model, operation: Operation) -> ClientOperation:
     """An operation with its time. `end` is null if the client never got an answer."""
     process, request, answer, call, end, line = operation
     text = shortened(model.describe(request, answer))
-    return {"process": str(process), "operation": text, "call": call, "end": None if end == NEVER else end, "line": line}
+    return ClientOperation(str(process), text, call, None if end == NEVER else end, line)
 
 
 def _evidence(path: str, model: Model, explanation: Explanation) -> list[Evidence]:

@@ -10,7 +10,7 @@ import msgspec
 
 from kubeproof.conformance.report.results import Lines, lines_for_people
 from kubeproof.conformance.run.properties import requiring, substantiated
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Details, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
 COLOURS = {Verdict.HOLDS: "#1a7f37", Verdict.VIOLATED: "#cf222e", Verdict.UNKNOWN: "#9a6700", Verdict.INVALID: "#8250df"}
@@ -46,7 +46,7 @@ class Outcome(msgspec.Struct, frozen=True, kw_only=True):
         """Return the outcome if it holds, and these properties were checked. Raises AssertionError with the reason otherwise."""
         if not self.holds:
             raise AssertionError(self.text)
-        details = {"properties": self.properties, "not_judged": self.not_judged}
+        details = Details(properties=self.properties, not_judged=self.not_judged)
         names = [translate_id(name, {*self.properties, *self.not_judged}) for name in properties]
         required = requiring(Result(self.subject, "", self.verdict, seconds=self.seconds, details=details), names)
         if required.verdict is not Verdict.HOLDS:

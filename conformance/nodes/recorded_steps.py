@@ -17,6 +17,7 @@ from msgspec import Raw, Struct, json
 from kubeproof.conformance.explore import system
 from kubeproof.conformance.nodes.encoding import decoded, encoded, event_of
 from kubeproof.conformance.nodes.outcome import Cause, Outcome, Reached, of_reference
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -78,7 +79,8 @@ def replay_steps(path: Path, limits: Limits) -> Result:
     except LimitReached as limit:
         verdict, message = Verdict.UNKNOWN, str(limit)
     violated = SAME_STEPS if verdict is Verdict.VIOLATED else None
-    result = Result(str(path), "check", verdict, violated, message, time.perf_counter() - started, {"events": len(lines)})
+    details = CheckDetails(events=len(lines))
+    result = Result(str(path), "check", verdict, violated, message, time.perf_counter() - started, details)
     return about(result, SAME_STEPS)
 
 

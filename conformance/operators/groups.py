@@ -6,7 +6,6 @@ import difflib
 from collections.abc import Iterable, Iterator, Sequence
 from heapq import merge
 from itertools import groupby
-from typing import NamedTuple
 
 from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.harness.inputs import Fault
@@ -15,6 +14,7 @@ from kubeproof.conformance.operators.ledger import Entry, Status
 from kubeproof.conformance.operators.masks import Difference
 from kubeproof.conformance.operators.oracles import request_of, value_of
 from kubeproof.conformance.operators.states import shown
+from kubeproof.conformance.run.details.campaign import CampaignEvent, FailureGroup
 from kubeproof.conformance.run.verdict import Verdict, shortened
 from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, Concealer
 from kubeproof.conformance.systems.kubernetes.objects.sentences import listed, of_change, sentence
@@ -23,14 +23,6 @@ EVENTS_MAX = 400
 """A hot loop has thousands."""
 LOG_LINES = 12
 DIFF_LINES_MAX = 200
-
-
-class Event(NamedTuple):
-    """A line of a timeline. `kind` is that of an Entry of the record, or who has written: `operator` or `cluster`."""
-
-    step: int
-    kind: str
-    text: str
 
 
 def by_cause(groups: Iterable[Sequence[Entry]]) -> list[list[Sequence[Entry]]]:
@@ -65,7 +57,7 @@ def _sort_of(fault: Fault) -> tuple[str, ...]:
     return (fault.kind, fault.resource) if fault.resource else ()
 
 
-def explained(members: Sequence[Entry], replay: str) -> dict[str, object]:
+def explained(members: Sequence[Entry], replay: str) -> FailureGroup:
     """The tests with one effect, as results have them."""
     first = simplest(members)
     assert first.failure
@@ -74,23 +66,23 @@ def explained(members: Sequence[Entry], replay: str) -> dict[str, object]:
     events = [each for each in timeline(record) if finding.step is None or each.step <= finding.step or not finding.differences]
     start = next((number for number, each in enumerate(events) if each.kind == "fault"), 0)
     log = [each.text for each in events[start:] if each.kind == "log"] or [each.text for each in events if each.kind == "log"]
-    return {
-        "id": finding.id,
-        "verdict": (Verdict.VIOLATED if first.status is Status.CONFIRMED else Verdict.UNKNOWN).value,
-        "property": finding.property,
-        "effect": finding.effect,
-        "step": finding.step,
-        "fault": ", then ".join(describe(each, record.kinds, record.title) for each in first.case.faults) or None,
-        "faults": [str(each.case) for each in (first, *(each for each in members if each is not first))],
-        "kinds": [*dict.fromkeys(each.case.kinds for each in members)],
-        "writes": [each.text for each in _around_fault([each for each in events if each.kind not in ("log", "stub", "cluster")])],
-        "diff": [*diff(differences)][:DIFF_LINES_MAX],
-        "also": [each.effect for each in others],
-        "denied": sorted({*map(request_of, record.denied)}),
-        "log": log if len(log) <= LOG_LINES else [*log[: LOG_LINES // 2], "...", *log[-LOG_LINES // 2 :]],
-        "timeline": [each._asdict() for each in _around_fault(events)],
-        "replay": replay,
-    }
+    return FailureGroup(
+        id=finding.id,
+        verdict=Verdict.VIOLATED if first.status is Status.CONFIRMED else Verdict.UNKNOWN,
+        property=finding.property,
+        effect=finding.effect,
+        step=finding.step,
+        fault=", then ".join(describe(each, record.kinds, record.title) for each in first.case.faults) or None,
+        faults=[str(each.case) for each in (first, *(each for each in members if each is not first))],
+        kinds=[*dict.fromkeys(each.case.kinds for each in members)],
+        writes=[each.text for each in _around_fault([each for each in events if each.kind not in ("log", "stub", "cluster")])],
+        diff=[*diff(differences)][:DIFF_LINES_MAX],
+        also=[each.effect for each in others],
+        denied=sorted({*map(request_of, record.denied)}),
+        log=log if len(log) <= LOG_LINES else [*log[: LOG_LINES // 2], "...", *log[-LOG_LINES // 2 :]],
+        timeline=[*_around_fault(events)],
+        replay=replay,
+    )
 
 
 def simplest(members: Sequence[Entry]) -> Entry:
@@ -98,9 +90,9 @@ def simplest(members: Sequence[Entry]) -> Entry:
     return next((each for each in members if each.status is Status.CONFIRMED), members[0])
 
 
-def timeline(record: Record) -> Iterator[Event]:
+def timeline(record: Record) -> Iterator[CampaignEvent]:
     """All writes, steps, faults and lines of the log, in their order. The writes of the user are the steps."""
-    entries = ((each.position, 0, Event(each.step, each.kind, shortened(each.text))) for each in record.timeline)
+    entries = ((each.position, 0, CampaignEvent(each.step, each.kind, shortened(each.text))) for each in record.timeline)
     writes = ((position, 1, describe_write(each, record)) for position, each in enumerate(record.writes) if each.actor != USER)
     return (event for _, _, event in merge(entries, writes, key=lambda each: each[:2]))
 
@@ -129,7 +121,7 @@ def diff(differences: Iterable[Difference]) -> Iterator[str]:
                 yield from (f"{sign}   {shown(each.path)}: {shortened(text)}" for sign, text, value in sides if value is not None)
 
 
-def describe_write(write: RecordedWrite, record: Record) -> Event:
+def describe_write(write: RecordedWrite, record: Record) -> CampaignEvent:
     """Return who has done what to which object."""
     # What an operator writes into a ConfigMap is often the finding. The details of a Secret are omitted below.
     concealer = Concealer(is_needed=lambda field: field[0] in DATA)
@@ -140,12 +132,12 @@ def describe_write(write: RecordedWrite, record: Record) -> Event:
         change = change._replace(object=what) if finalizers else change
     change = change._replace(detail="" if write.key.resource == "secrets" else " ".join(change.detail.split()))
     if write.actor != OPERATOR:
-        return Event(write.step, "cluster", sentence(write.actor, [change]))
+        return CampaignEvent(write.step, "cluster", sentence(write.actor, [change]))
     text = sentence(record.test.actor(write.replica, record.title), [change])
-    return Event(write.step, OPERATOR, f"{text}; it has observed only a predecessor" if write.hits_newer_uid else text)
+    return CampaignEvent(write.step, OPERATOR, f"{text}; it has observed only a predecessor" if write.hits_newer_uid else text)
 
 
-def _around_fault(events: Sequence[Event]) -> Sequence[Event]:
+def _around_fault(events: Sequence[CampaignEvent]) -> Sequence[CampaignEvent]:
     """At most EVENTS_MAX events: those around the first fault, and the last ones."""
     if len(events) <= EVENTS_MAX:
         return events
@@ -154,7 +146,7 @@ def _around_fault(events: Sequence[Event]) -> Sequence[Event]:
     end = start + EVENTS_MAX * 3 // 4
     rest = len(events) - EVENTS_MAX // 4
 
-    def omitted(first: int, last: int) -> list[Event]:
-        return [Event(events[first].step, "omitted", f"... {last - first:,} events")] if last > first else []
+    def omitted(first: int, last: int) -> list[CampaignEvent]:
+        return [CampaignEvent(events[first].step, "omitted", f"... {last - first:,} events")] if last > first else []
 
     return [*omitted(0, start), *events[start:end], *omitted(end, rest), *events[rest:]]

@@ -5,12 +5,11 @@ from __future__ import annotations
 import shlex
 import time
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from importlib.util import find_spec
 from ipaddress import ip_address
 from pathlib import Path
-from typing import Any
 
 from kubeproof.conformance.operators.campaign import Campaign
 from kubeproof.conformance.operators.groups import by_cause, explained, simplest, timeline
@@ -21,12 +20,20 @@ from kubeproof.conformance.operators.options import Options
 from kubeproof.conformance.operators.oracles import request_of
 from kubeproof.conformance.operators.plan import read_plan
 from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST, PROPERTIES
+from kubeproof.conformance.run.details.campaign import (
+    AcceptedEffect,
+    CampaignDetails,
+    DeniedRequest,
+    ExplanationLine,
+    FailureGroup,
+    PlanViolation,
+)
 from kubeproof.conformance.run.extras import how_to_get
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import ENDED_EARLY, judged_as
 from kubeproof.conformance.run.terminal import escape
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import WorkerLost
 
@@ -45,7 +52,7 @@ def check_operator(file: str, command: Sequence[str], options: Options, limits: 
         raise InvalidInput(file, None, "hazards: only `kubeproof conform` reads them; for an operator, use `accept`")
     campaign = OperatorCampaign(plan, command, options, limits)
     result = run_campaign(campaign, KIND)
-    return replace(result, details={**result.details, **_properties(campaign, result.verdict, result.message)})
+    return replace(result, details=result.details | _properties(campaign, result.verdict, result.message))
 
 
 def run_campaign(campaign: Campaign, kind: str) -> Result:
@@ -64,12 +71,13 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         campaign.run()
     except (LimitReached, WorkerLost) as reason:
         interruption = str(reason)
-    groups = [
-        _group(campaign, first) | {"related": [_group(campaign, each) for each in others]}
-        for first, *others in by_cause(campaign.ledger.groups().values())
-    ]
-    groups.sort(key=lambda group: group["verdict"] != Verdict.VIOLATED)
-    violated = [group for group in groups if group["verdict"] == Verdict.VIOLATED]
+    groups = []
+    for members, *others in by_cause(campaign.ledger.groups().values()):
+        group = _group(campaign, members)
+        group.related = [_group(campaign, other) for other in others]
+        groups.append(group)
+    groups.sort(key=lambda group: group.verdict is not Verdict.VIOLATED)
+    violated = [group for group in groups if group.verdict is Verdict.VIOLATED]
     gaps = [*_gaps(campaign, interruption, len(groups) - len(violated))]
     verdict = Verdict.VIOLATED if violated else Verdict.UNKNOWN if gaps else Verdict.HOLDS
     covered = _covered(campaign)
@@ -78,56 +86,55 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
     else:
         message = "; ".join(gaps) or f"{campaign.operator.title} withstands {covered}"
     entries = campaign.ledger.having(*DECIDED)
-    details = {
-        "tests": len(entries),
-        "failed": len(campaign.ledger.having(Status.FAILED, Status.CONFIRMED)),
-        "groups": groups,
-        "covered": covered,
-        "gaps": gaps,
-        "coverage": dict(Counter(each.case.kinds for each in entries if each.case.faults)),
-        "not_reached": [str(each.case) for each in campaign.ledger.having(Status.NOT_REACHED)],
-        "accepted": _accepted(entries),
-        "denied": _denied(campaign),
-        "masks": campaign.reference.masks(),
-        "notes": [*_notes(campaign, is_complete=not gaps and not violated)],
-        "runs": campaign.runs,
-        "processor_seconds": round(campaign.processor_s, 2),
-        "violations": [_violation(campaign, group) for group in violated],
-    }
-    first = violated[0]["property"] if violated else None
+    details = CampaignDetails(
+        tests=len(entries),
+        failed=len(campaign.ledger.having(Status.FAILED, Status.CONFIRMED)),
+        groups=groups,
+        covered=covered,
+        gaps=gaps,
+        coverage=dict(Counter(each.case.kinds for each in entries if each.case.faults)),
+        not_reached=[str(each.case) for each in campaign.ledger.having(Status.NOT_REACHED)],
+        accepted=_accepted(entries),
+        denied=_denied(campaign),
+        masks=campaign.reference.masks(),
+        notes=[*_notes(campaign, is_complete=not gaps and not violated)],
+        runs=campaign.runs,
+        processor_seconds=round(campaign.processor_s, 2),
+        violations=[_violation(campaign, group) for group in violated],
+    )
+    first = violated[0].property if violated else None
     return Result(campaign.plan.file, kind, verdict, first, message, time.perf_counter() - begun, details)
 
 
-def _group(campaign: Campaign, members: Sequence[Entry]) -> dict[str, Any]:
+def _group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
     """Explain a group, and write its whole timeline with the operator's log if there is a folder for that."""
     first = simplest(members)
     group = explained(members, shlex.join(campaign.replay_words(first.case)))
     if campaign.options.out is not None and first.failure:
-        group["file"] = path = str(Path(campaign.options.out, f"{group['id']}.txt"))
+        group.file = str(Path(campaign.options.out, f"{group.id}.txt"))
         events = (f"step {each.step}  {each.kind:<8}  {each.text}" for each in timeline(first.failure.record))
-        with replacing(path) as file:
-            file.write(escape("\n".join([_caused(group), str(group["replay"]), "", *events, ""])).encode(errors="replace"))
+        with replacing(group.file) as file:
+            file.write(escape("\n".join([_caused(group), group.replay, "", *events, ""])).encode(errors="replace"))
     return group
 
 
-def _caused(group: Mapping[str, Any]) -> str:
-    return f"{group['effect']}, " + (f"if {group['fault']}" if group["fault"] else "without any fault")
+def _caused(group: FailureGroup) -> str:
+    return f"{group.effect}, " + (f"if {group.fault}" if group.fault else "without any fault")
 
 
-def _violation(campaign: Campaign, group: Mapping[str, Any]) -> dict[str, object]:
+def _violation(campaign: Campaign, group: FailureGroup) -> PlanViolation:
     """A group at the line of the plan that CI systems mark: its invariant, or its step."""
     plan = campaign.plan
-    lines = [each.line for each in plan.invariants if each.name == group["property"]]
-    related = [f"related: {_caused(each)} [{each['id']}]" for each in group["related"]]
-    story = [*group["diff"][:DIFF_LINES], f"replay: {group['replay']}", *related]
-    line = lines[0] if lines else plan.lines[max(1, group["step"] or 0) - 1]
-    return {
-        "property": group["property"],
-        "message": f"{_caused(group)} [{group['id']}]",
-        "file": plan.file,
-        "line": line,
-        "evidence": [{"line": None, "what": text} for text in story],
-    }
+    lines = [each.line for each in plan.invariants if each.name == group.property]
+    related = [f"related: {_caused(other)} [{other.id}]" for other in group.related or ()]
+    story = [*group.diff[:DIFF_LINES], f"replay: {group.replay}", *related]
+    return PlanViolation(
+        property=group.property,
+        message=f"{_caused(group)} [{group.id}]",
+        file=plan.file,
+        line=lines[0] if lines else plan.lines[max(1, group.step or 0) - 1],
+        evidence=[ExplanationLine(None, text) for text in story],
+    )
 
 
 def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Iterator[str]:
@@ -200,18 +207,18 @@ def _covered(campaign: Campaign) -> str:
     )
 
 
-def _accepted(entries: Sequence[Entry]) -> list[dict[str, object]]:
+def _accepted(entries: Sequence[Entry]) -> list[AcceptedEffect]:
     found = [pair for each in entries if each.passed for pair in each.passed.accepted]
     effects = dict(reversed(found))
     return [
-        {"id": id_, "effect": effects[id_], "tests": count, "message": f"{id_}: {effects[id_]} ({counted(count, 'test')})"}
+        AcceptedEffect(id_, effects[id_], count, f"{id_}: {effects[id_]} ({counted(count, 'test')})")
         for id_, count in Counter(id_ for id_, _ in found).items()
     ]
 
 
-def _denied(campaign: Campaign) -> list[dict[str, object]]:
+def _denied(campaign: Campaign) -> list[DeniedRequest]:
     """Each denied request, with the simplest test in which the operator has sent it."""
-    found: dict[tuple[str, str], dict[str, object]] = {}
+    found: dict[tuple[str, str], DeniedRequest] = {}
     for entry in campaign.ledger.entries.values():
         own = entry.failure.record.denied if entry.failure else entry.passed.denied if entry.passed else ()
         for each in sorted(own if entry.case.faults else campaign.reference.denied):
@@ -219,7 +226,8 @@ def _denied(campaign: Campaign) -> list[dict[str, object]]:
             fault = str(entry.case) if entry.case.faults else None
             message = request + (f" in {each.namespace}" if each.namespace else "")
             message += f", only after a fault, such as `{fault}`" if fault else ""
-            found.setdefault((request, each.namespace), {**each._asdict(), "fault": fault, "message": message})
+            denied = DeniedRequest(each.verb, each.group, each.resource, each.namespace, fault, message)
+            found.setdefault((request, each.namespace), denied)
     return [*found.values()]
 
 
@@ -270,7 +278,7 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
         yield f"{counted(campaign.resumed, 'test')} passed in an interrupted run"
 
 
-def _properties(campaign: Campaign, verdict: Verdict, message: str) -> dict[str, object]:
+def _properties(campaign: Campaign, verdict: Verdict, message: str) -> Details:
     names = [*PROPERTIES, *(each.name for each in campaign.plan.invariants), *sorted(campaign.checked_rules)]
     failures = [each.failure for each in campaign.ledger.having(Status.CONFIRMED) if each.failure]
     violated = [finding.property for failure in failures for finding in failure.findings]

@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
+from copy import copy
 from dataclasses import replace
 from itertools import filterfalse, groupby
 
@@ -16,7 +17,9 @@ from kubeproof.conformance.proofs import narration
 from kubeproof.conformance.proofs.custom_file import SpecificationFile, import_specification, names_file
 from kubeproof.conformance.proofs.mutants import check_mutants, judge_mutants
 from kubeproof.conformance.proofs.prove import figures_of, prove, prove_loaded
-from kubeproof.conformance.proofs.work import ASSUMPTIONS, EVERY_ACTION, How, controls
+from kubeproof.conformance.proofs.work import ASSUMPTIONS, EVERY_ACTION, SOLVER, How, controls
+from kubeproof.conformance.run.details.evidence import Evidence, EvidenceDetails
+from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import unknown_value
 from kubeproof.conformance.run.properties import about
@@ -73,7 +76,7 @@ def prove_file(name: str, wanted: str | None, how: How, limits: Limits) -> list[
         with import_specification(name) as file:
             return _Proof(name, file, _without_caches(how), limits).run(wanted)
     except InvalidInput as error:
-        return [_reject(name, error)]
+        return [Result(name, "proof", Verdict.INVALID, message=str(error), details=figures_of(name, 0, 0) | _locate_error(error))]
 
 
 def _check_mutants_of_file(name: str, how: How, limits: Limits) -> list[Result]:
@@ -81,8 +84,8 @@ def _check_mutants_of_file(name: str, how: How, limits: Limits) -> list[Result]:
         with import_specification(name) as file:
             return [*check_mutants({file.spec.name: _prepare(file.spec)}, _without_caches(how), limits)]
     except InvalidInput as error:
-        result = _reject(name, error)
-        return [replace(result, kind="mutant", details={**result.details, "mutant": name, "expected": Verdict.HOLDS.value})]
+        details = MutantDetails(name, Verdict.HOLDS, obligations=0, proved=0, spec=name, solver=SOLVER)
+        return [Result(name, "mutant", Verdict.INVALID, message=str(error), details=details | _locate_error(error))]
 
 
 def _without_caches(how: How) -> How:
@@ -90,10 +93,9 @@ def _without_caches(how: How) -> How:
     return replace(how, hints={}, update_hints=False, resumes=False)
 
 
-def _reject(name: str, error: InvalidInput) -> Result:
+def _locate_error(error: InvalidInput) -> EvidenceDetails:
     file, line, problem = error.args
-    details = figures_of(name, 0, 0) | {"line": line, "evidence": [{"file": file, "line": line, "what": problem}] if line else []}
-    return Result(name, "proof", Verdict.INVALID, message=str(error), details=details)
+    return EvidenceDetails(line=line, evidence=[Evidence(file, line, problem)] if line else [])
 
 
 def _prepare(spec: Specification) -> Specification:
@@ -223,13 +225,16 @@ class _Proof:
             self._attempts[name] = results[name]
             if clauses:
                 message = f"proven only with invariants that the file lacks: {', '.join(clause.name for clause in clauses)}"
-                self._attempts[name] = replace(
-                    results[name], message=message, details={**results[name].details, "strengthening": source}
-                )
+                results[name].get_details(ProofDetails).strengthening = source
+                self._attempts[name] = replace(results[name], message=message)
 
     def _describe_attempt(self, target: Property | Theorem) -> Result:
+        """Return a copy of the prover's result, whose details the caller completes."""
         attempt = self._attempts.get(target.name) or self._make_result(Verdict.UNKNOWN, self._stopped_by)
-        details = {**attempt.details, "sentence": target.sentence, "source": target.source, "counterexample": None}
+        details = copy(attempt.get_details(ProofDetails))
+        details.sentence = target.sentence
+        details.source = target.source
+        details.counterexample = None
         if attempt.verdict is Verdict.HOLDS:
             return replace(attempt, details=details)
         return replace(attempt, verdict=Verdict.UNKNOWN, property=None, details=details)
@@ -243,9 +248,10 @@ class _Proof:
 
     def _conclude_theorem(self, theorem: Theorem) -> Result:
         attempt = self._describe_attempt(theorem)
-        attempt = replace(attempt, details={**attempt.details, "liveness": True})
+        details = attempt.get_details(ProofDetails)
+        details.liveness = True
         if lasso := self._lassos.get(theorem.name):
-            attempt = replace(attempt, details={**attempt.details, "loop": len(lasso.run.steps) - lasso.stem})
+            details.loop = len(lasso.run.steps) - lasso.stem
             lines = describe_lasso(self._spec, theorem, lasso)
             return self._refute(attempt, theorem.name, narration.summarize_lasso(theorem, lasso), lines, lasso.run)
         if attempt.verdict is Verdict.HOLDS and not self._is_proven(ASSUMPTIONS):
@@ -253,7 +259,9 @@ class _Proof:
         return attempt
 
     def _refute(self, attempt: Result, name: str, message: str, lines: list[str], run: Run) -> Result:
-        details = {**attempt.details, "counterexample": str(narration.save_run(self._spec, name, run)), "steps": len(run.steps)}
+        details = copy(attempt.get_details(ProofDetails))
+        details.counterexample = str(narration.save_run(self._spec, name, run))
+        details.steps = len(run.steps)
         result = replace(attempt, verdict=Verdict.VIOLATED, property=name, message=message, details=details)
         return self._illustrate(result, name, lines, run)
 
@@ -284,14 +292,17 @@ class _Proof:
 
     def _illustrate(self, result: Result, name: str, lines: list[str], run: Run) -> Result:
         file, line = self._file.locate(f"property {name}")
-        states = narration.tabulate(self._spec, run)
-        evidence = [{"file": file, "line": line, "what": name}, *({"file": None, "line": None, "what": each} for each in lines)]
-        return replace(result, details={**result.details, "line": line, "evidence": evidence, "picture": lines, "states": states})
+        details = copy(result.get_details(ProofDetails))
+        details.line = line
+        details.evidence = [Evidence(file, line, name), *(Evidence(None, None, text) for text in lines)]
+        details.picture = lines
+        details.states = narration.tabulate(self._spec, run)
+        return replace(result, details=details)
 
     def _conclude_actions(self) -> Result:
         unseen = [name.removeprefix(NEVER) for name in self._list_open() if name in self._nevers]
         details = figures_of(self._spec.name, len(self._nevers), len(self._nevers) - len(unseen))
-        details["sentence"] = "Every action is enabled in some reachable state."
+        details.sentence = "Every action is enabled in some reachable state."
         if not unseen:
             return Result("", "proof", Verdict.HOLDS, details=details)
         why = self._stopped_by or f"searched {self._search.describe()}; give a longer run with `sometimes`"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kubeproof.conformance.proofs.work import SOLVER, How, Loaded, finished, specification
+from kubeproof.conformance.run.details.proof import MutantDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.workers.executor import WorkerLost
@@ -24,7 +25,8 @@ def judge_mutants(names: Sequence[str], how: How, limits: Limits) -> Iterator[Re
         try:
             specs[name] = specification(name)
         except InvalidInput as error:
-            yield Result(name, "mutant", Verdict.INVALID, message=str(error), details=_details(name, name, Verdict.HOLDS))
+            details = MutantDetails(name, Verdict.HOLDS, spec=name, solver=SOLVER)
+            yield Result(name, "mutant", Verdict.INVALID, message=str(error), details=details)
     yield from check_mutants(specs, how, limits)
 
 
@@ -60,11 +62,11 @@ def result(spec: Specification, change: Change, finding: Finding | None, missing
     expected = Verdict.HOLDS if expected_to_hold(spec, change) else Verdict.VIOLATED
     if finding is not None and finding.status is Status.UNKNOWN and finding.breaks is not None:
         expected = Verdict.UNKNOWN  # The mutant of a theorem has no lasso, and a premise fails as it must.
-    details = _details(spec.name, change.mutant, expected) | {"sentence": sentence}
+    details = MutantDetails(change.mutant, expected, spec=spec.name, solver=SOLVER, sentence=sentence)
     subject = f"{spec.name} {change.mutant}"
     if finding is None:
         return Result(subject, "mutant", Verdict.UNKNOWN, None, missing, 0.0, details)
-    details["picture"] = list(finding.picture)
+    details.picture = list(finding.picture)
     message = ""
     if finding.problem:
         message = finding.problem
@@ -75,7 +77,3 @@ def result(spec: Specification, change: Change, finding: Finding | None, missing
     elif _VERDICT[finding.status] is not expected:
         message = f"expected {expected}: " + (sentence or "list a guard that no property needs as redundant")
     return Result(subject, "mutant", _VERDICT[finding.status], finding.breaks, message, finding.seconds, details)
-
-
-def _details(spec: str, mutant: str, expected: Verdict) -> dict[str, object]:
-    return {"spec": spec, "mutant": mutant, "expected": expected.value, "solver": SOLVER}

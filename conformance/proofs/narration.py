@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from kubeproof.conformance.run.details.proof import SpecificationState
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.run import Event, Header, write_run
 from kubeproof.conformance.run.verdict import steps_text
@@ -61,12 +62,12 @@ def to_run(found: Counterexample) -> Run:
     return Run(found.before, (Step(action.name, {each: found.values[each] for each in action.parameters}, found.after),))
 
 
-def tabulate(spec: Specification, run: Run) -> list[dict[str, object]]:
+def tabulate(spec: Specification, run: Run) -> list[SpecificationState]:
     """Return each state with the step that leads to it. Tuples that are false throughout the run are omitted."""
     states = [list_values(spec, state) for state in run.states]
     names = [name for name in states[0] if any(state[name] is not False for state in states)]
     steps = ["", *map(_write_call, run.steps)]
-    return [{"step": step, "state": {name: state[name] for name in names}} for step, state in zip(steps, states, strict=True)]
+    return [SpecificationState(step, {name: state[name] for name in names}) for step, state in zip(steps, states, strict=True)]
 
 
 def save_run(spec: Specification, name: str, run: Run) -> Path:

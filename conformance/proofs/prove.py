@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from kubeproof.conformance.proofs.describe import list_assumptions
 from kubeproof.conformance.proofs.work import CONTROLS, SOLVER, Checked, Control, How, controls, over, specification
+from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -109,16 +110,13 @@ def _proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[O
     second = [each for each in proved if each.second is not None]
     doubted = next((each for each in second if each.second is not Status.PROVED), None)
     seconds = sum(each.seconds for each in outcomes if each is not None)
-    details = figures_of(spec.name, len(outcomes), len(proved)) | {
-        "sentence": target.sentence,
-        "source": target.source,
-        **_list_grounds(spec, target),
-        "outside_epr": [
-            f"{each.task.obligation}: {' '.join(each.cycle)}" for each in outcomes if each is not None and each.cycle
-        ],
-    }
+    details = figures_of(spec.name, len(outcomes), len(proved))
+    _describe_target(details, spec, target)
+    details.outside_epr = [
+        f"{each.task.obligation}: {' '.join(each.cycle)}" for each in outcomes if each is not None and each.cycle
+    ]
     if second:
-        details["confirmed"] = sum(each.second is Status.PROVED for each in second)
+        details.confirmed = sum(each.second is Status.PROVED for each in second)
     subject = f"{spec.name} {target.name}"
     worst = refuted or open_ or doubted
     if worst is not None:
@@ -127,7 +125,7 @@ def _proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[O
             verdict = Verdict.UNKNOWN  # A failed premise refutes the proof. Only a lasso refutes the theorem.
         by = "the second solver" if worst is doubted else "the solver"
         message = f"not proven: {worst.task.obligation}" + ("" if worst.picture else f" ({by} says {verdict})")
-        details["picture"] = list(worst.picture)
+        details.picture = list(worst.picture)
         return Result(subject, "proof", verdict, worst.task.obligation.partition(": ")[2], message, seconds, details)
     # A proof without obligations would be vacuous, so it is unknown like an unfinished one.
     if len(proved) < len(outcomes) or not outcomes:
@@ -135,34 +133,35 @@ def _proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[O
     return Result(subject, "proof", Verdict.HOLDS, None, "", seconds, details)
 
 
-def _list_grounds(spec: Specification, target: Property | Theorem) -> dict[str, object]:
-    properties = [each.name for each in rests_on(spec, target) if each is not target]
+def _describe_target(details: ProofDetails, spec: Specification, target: Property | Theorem) -> None:
+    """Set the fields that say what a property claims, and what its proof relies on."""
+    details.sentence = target.sentence
+    details.source = target.source
+    details.rests_on = [each.name for each in rests_on(spec, target) if each is not target]
     if isinstance(target, Property):
-        return {"strength": target.strength.value, "assumes": list(target.assumes), "rests_on": properties}
-    return {
-        "liveness": True,
-        "strength": Strength.EVENTUAL.value,
-        "assumes": list(list_assumptions(spec, target)),
-        "rests_on": [
-            *properties,
-            *(each.name for each in target.lemmas),
-            *(f"{each.spec.name}.{each.theorem.name}" for each in target.parts),
-        ],
-    }
+        details.strength = target.strength.value
+        details.assumes = list(target.assumes)
+    else:
+        details.liveness = True
+        details.strength = Strength.EVENTUAL.value
+        details.assumes = list(list_assumptions(spec, target))
+        details.rests_on += [lemma.name for lemma in target.lemmas]
+        details.rests_on += [f"{part.spec.name}.{part.theorem.name}" for part in target.parts]
 
 
 def _control(spec: Specification, checked: Checked) -> Result:
     name = checked.control.name
     sentence = CONTROLS[name] if name in CONTROLS else spec.witnesses[name].sentence
     verdict = Verdict.HOLDS if checked.wrong is None else Verdict.UNKNOWN if checked.unknown else Verdict.VIOLATED
-    details = figures_of(spec.name, 1, int(checked.wrong is None)) | {"sentence": sentence}
+    details = figures_of(spec.name, 1, 1 if checked.wrong is None else 0)
+    details.sentence = sentence
     broken = name if verdict is Verdict.VIOLATED else None
     return Result(f"{spec.name} {name}", "proof", verdict, broken, checked.wrong or "", checked.seconds, details)
 
 
-def figures_of(spec: str | None, obligations: int, proved: int) -> dict[str, object]:
+def figures_of(spec: str | None, obligations: int, proved: int) -> ProofDetails:
     """Return the details that every result of a proof has."""
-    return {"spec": spec, "obligations": obligations, "proved": proved, "solver": SOLVER}
+    return ProofDetails(obligations, proved, spec=spec, solver=SOLVER)
 
 
 def load_hints(names: Iterable[str]) -> dict[str, Hints]:

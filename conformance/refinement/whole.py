@@ -16,6 +16,7 @@ from kubeproof.conformance.explore.counterexample import Way
 from kubeproof.conformance.explore.plain import GlobalState, first_state, successors
 from kubeproof.conformance.explore.system import Action as ModelAction
 from kubeproof.conformance.explore.system import Model
+from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.models.logic.actions import Action
 from kubeproof.models.logic.evaluator import after, enabled, evaluate
@@ -44,10 +45,10 @@ class Comparison:
     problem: str = ""
     way: Way = field(default_factory=list)
 
-    def details(self) -> dict[str, object]:
+    def details(self) -> RefinementCounts:
         """Return the details of a result, as a check of local steps has them."""
         refused_by = {self.problem: 1} if self.problem else {}
-        return {"local_steps": self.steps, "refused": len(refused_by), "actions": dict(self.actions), "refused_by": refused_by}
+        return RefinementCounts(self.steps, len(refused_by), dict(self.actions), refused_by)
 
 
 def compare(mapping: StateMapping, model: Model, limits: Limits) -> Comparison:

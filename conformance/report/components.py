@@ -2,40 +2,49 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.report.operators import INDENT, ITEMS_MAX, cut, labelled, operator_lines
+from msgspec import structs
+
+from kubeproof.conformance.report.operators import INDENT, ITEMS_MAX, count_tests, cut, labelled, operator_lines
 from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow, KnownHazard
 from kubeproof.conformance.run.verdict import Result
 
 
 def component_lines(result: Result) -> list[str]:
     """Return the result for people. `--json` and `--report` have everything that is cut here."""
-    details: Mapping[str, Any] = result.details
+    details = result.details
     lines = []
-    if details.get("table"):
-        lines += labelled("version", [details["version"]] if details["version"] else [])
-        lines += labelled("tests", _format_table(details["table"]))
-        for hazard in details["hazards"]:
+    if isinstance(details, ComponentDetails) and details.table:
+        if details.version:
+            lines += labelled("version", [details.version])
+        lines += labelled("tests", _format_table(details.table))
+        for hazard in details.hazards:
             lines += labelled("hazard", [*_describe(hazard)])
-        lines += labelled("differs", cut([each["message"] for each in details.get("differences", ())], ITEMS_MAX))
+        lines += labelled("differs", cut([difference.message for difference in details.differences], ITEMS_MAX))
     return [*operator_lines(result), *(f"{INDENT}{printable(line)}" for line in lines)]
 
 
-def _format_table(rows: Sequence[Mapping[str, Any]]) -> list[str]:
-    first, *columns = rows[0]
-    width = max(len(row[first]) for row in rows)
-    cells = [{name: name for name in rows[0]}, *rows]
-    return ["  ".join([row[first].ljust(width), *(str(row[name]).rjust(len(name)) for name in columns)]) for row in cells]
+def tabulate_faults(rows: Sequence[FaultRow]) -> list[Sequence[str]]:
+    """Return the heads of the table of faults, and then the cells of each row."""
+    return [FaultRow.__struct_fields__, *([*map(str, structs.astuple(row))] for row in rows)]
 
 
-def _describe(hazard: Mapping[str, Any]) -> Iterator[str]:
-    count = len(hazard["faults"])
-    yield f"{hazard['id']}: {hazard['effect']}"
-    yield f"  {count:,} test{'s' * (count > 1)}, " + (
-        f"such as if {hazard['fault']}" if hazard["fault"] else "even without a fault"
-    )
-    if hazard["see"]:
-        yield f"  see {hazard['see']}"
-    yield f"  {hazard['replay']}"
+def _format_table(rows: Sequence[FaultRow]) -> list[str]:
+    table = tabulate_faults(rows)
+    width = max(len(row.fault) for row in rows)
+    lines = []
+    for fault, *counts in table:
+        aligned = [count.rjust(len(head)) for count, head in zip(counts, table[0][1:], strict=True)]
+        lines.append("  ".join([fault.ljust(width), *aligned]))
+    return lines
+
+
+def _describe(hazard: KnownHazard) -> Iterator[str]:
+    example = f"such as if {hazard.fault}" if hazard.fault else "even without a fault"
+    yield f"{hazard.id}: {hazard.effect}"
+    yield f"  {count_tests(hazard.faults)}, {example}"
+    if hazard.see:
+        yield f"  see {hazard.see}"
+    yield f"  {hazard.replay}"

@@ -2,81 +2,94 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
-from typing import Any, cast
+
+from msgspec import UNSET
 
 from kubeproof.conformance.report.hazards import story_of_hazard, summary_of
 from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts, SearchBound
 from kubeproof.conformance.run.properties import ENDED_EARLY
 from kubeproof.conformance.run.verdict import Result, Verdict, steps_text
 
 INDENT = " " * 10
-STATISTICS = frozenset({"generated", "depth", "outside", "ends", "local_steps", "events", "never", "collision_probability"})
-"""The details that describe the search, and not the system."""
 
 
 def exploration_lines(result: Result, *, verbose: bool = False) -> list[str]:
     """Return the lines of a result. With `verbose`, they include the statistics of the search."""
+    details = ExplorationDetails() | result.details  # An input that cannot be read has only the common fields.
     if not verbose:
-        result = replace(result, details={name: value for name, value in result.details.items() if name not in STATISTICS})
-    lines = lines_for_people(result)
-    details = result.details
-    lines[0] += f"  {printable(summary)}" if (summary := summary_of(result)) else ""
-    if prevention := details.get("prevention"):
-        lines.append(f"{INDENT}prevented by: {printable(str(prevention))}")
-    for spec, found in cast(Mapping[str, Mapping[str, object]], details.get("refines", {})).items():
-        lines.append(INDENT + _refinement(spec, found))
-    for id_, why in cast(Mapping[str, str], details.get("not_judged", {})).items():
+        _remove_statistics(details)
+    lines = lines_for_people(replace(result, details=details))
+    if summary := summary_of(result):
+        lines[0] += f"  {printable(summary)}"
+    if details.prevention:
+        lines.append(f"{INDENT}prevented by: {printable(details.prevention)}")
+    for spec, counts in (details.refines or {}).items():
+        lines.append(INDENT + _refinement(spec, counts))
+    for id_, why in (details.not_judged or {}).items():
         if not why.startswith(ENDED_EARLY):
             lines.append(f"{INDENT}not checked: {printable(id_)}: {printable(why)}")
-    if (
-        result.verdict is Verdict.VIOLATED and details.get("as_expected") is False and ".py" not in result.subject
-    ):  # a model expects nothing
-        broken = details["expected_property"]
-        lines.append(f"{INDENT}expected: {details['expected']}{f' ({broken})' if broken else ''}")
-    bounds = cast(Mapping[str, Mapping[str, Any]], details.get("bounds", {}))
-    if details.get("counterexample"):
-        return lines + (_bounds(bounds) if details.get("needs_all_steps") else [])
-    within = ", ".join(f"{printable(name)}={each['value']}" for name, each in bounds.items())
-    unseen = (
-        "not reached so far" if not details.get("complete") else f"not reachable within {within}" if bounds else "cannot happen"
-    )
-    for seen in cast(list[Mapping[str, object]], details.get("observable", ())):
-        steps = cast(list[str] | None, seen["steps"])
-        if steps is None:
-            lines.append(f"{INDENT}{unseen}: {printable(str(seen['id']))}")
-        else:
-            lines.append(f"{INDENT}can happen after {steps_text(len(steps))}: {seen['sentence']}")
-            lines += [f"{INDENT}  {printable(each)}" for each in story_of_hazard(seen)]
-    lines += _bounds(bounds)
-    if details.get("events"):
-        counts = cast(Mapping[str, int], details["events"])
-        lines.append(INDENT + "events: " + ", ".join(f"{name} {count:,}" for name, count in counts.items()))
-    if never := cast(list[str], details.get("never")):
-        lines.append(f"{INDENT}never under these bounds: {', '.join(never)}")
-    if probability := details.get("collision_probability"):
-        lines.append(f"{INDENT}probability that a state was missed: at most {probability:.1e}")
+    is_scenario = ".py" not in result.subject  # A custom model expects no verdict.
+    if result.verdict is Verdict.VIOLATED and details.as_expected is False and is_scenario:
+        which = f" ({details.expected_property})" if details.expected_property else ""
+        lines.append(f"{INDENT}expected: {details.expected}{which}")
+    if not details.counterexample:
+        lines += [*_format_hazards(details), *_bounds(details.bounds or {}), *_format_statistics(details)]
+    elif details.needs_all_steps:
+        lines += _bounds(details.bounds or {})
     return lines
 
 
-def _bounds(bounds: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """The transitions that each bound has pruned, and how to explore them."""
+def _remove_statistics(details: ExplorationDetails) -> None:
+    """Unset the fields that describe the search, and not the system."""
+    details.generated = details.depth = details.outside = details.ends = details.local_steps = UNSET
+    details.events = details.never = details.collision_probability = UNSET
+
+
+def _format_statistics(details: ExplorationDetails) -> Iterator[str]:
+    if details.events:
+        yield INDENT + "events: " + ", ".join(f"{name} {count:,}" for name, count in details.events.items())
+    if details.never:
+        yield f"{INDENT}never under these bounds: {', '.join(details.never)}"
+    if details.collision_probability:
+        yield f"{INDENT}probability that a state was missed: at most {details.collision_probability:.1e}"
+
+
+def _format_hazards(details: ExplorationDetails) -> Iterator[str]:
+    """Yield the steps to each reachable hazard, and for each other one how much its absence means."""
+    if not details.complete:
+        absence = "not reached so far"
+    elif details.bounds:
+        within = ", ".join(f"{printable(name)}={bound.value}" for name, bound in details.bounds.items())
+        absence = f"not reachable within {within}"
+    else:
+        absence = "cannot happen"
+    for hazard in details.observable or ():
+        if hazard.steps is None:
+            yield f"{INDENT}{absence}: {printable(hazard.id)}"
+        else:
+            yield f"{INDENT}can happen after {steps_text(len(hazard.steps))}: {hazard.sentence}"
+            yield from (f"{INDENT}  {printable(line)}" for line in story_of_hazard(hazard))
+
+
+def _bounds(bounds: Mapping[str, SearchBound]) -> list[str]:
+    """Say how many transitions each bound has pruned, and how to explore them."""
     if not bounds:
         return []
-    counts = ", ".join(f"{each['dropped']:,} by {name}={each['value']}" for name, each in bounds.items())
-    sizes = [f"{name}={each['value'] + 1}" for name, each in bounds.items() if each["is_size"]]
-    others = [name for name, each in bounds.items() if not each["is_size"]]
-    ways = [f"use --set {' '.join(sizes)}"] if sizes else []
-    ways += [f"raise {', '.join(others)} in the model"] if others else []
+    counts = ", ".join(f"{bound.dropped:,} by {name}={bound.value}" for name, bound in bounds.items())
+    ways = []
+    if sizes := [f"{name}={bound.value + 1}" for name, bound in bounds.items() if bound.is_size]:
+        ways.append(f"use --set {' '.join(sizes)}")
+    if others := [name for name, bound in bounds.items() if not bound.is_size]:
+        ways.append(f"raise {', '.join(others)} in the model")
     return [INDENT + printable(f"transitions pruned by bounds: {counts}; to explore more, {', or '.join(ways)}")]
 
 
-def _refinement(spec: str, found: Mapping[str, object]) -> str:
-    actions = cast(Mapping[str, int], found["actions"])
-    refused = cast(Mapping[str, int], found["refused_by"])
-    line = f"{spec}: {found['local_steps']:,} local steps checked, {found['refused']:,} rejected"
-    if refused:
-        return f"{line}: {', '.join(f'{reason} {count:,}' for reason, count in refused.items())}"
-    unused = [name for name, count in actions.items() if not count]
+def _refinement(spec: str, counts: RefinementCounts) -> str:
+    line = f"{spec}: {counts.local_steps:,} local steps checked, {counts.refused:,} rejected"
+    if counts.refused_by:
+        return f"{line}: {', '.join(f'{reason} {count:,}' for reason, count in counts.refused_by.items())}"
+    unused = [name for name, count in counts.actions.items() if not count]
     return f"{line}; actions never taken: {', '.join(unused) or 'none'}"

@@ -9,10 +9,21 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from shlex import quote
-from typing import Any, BinaryIO, NamedTuple, cast
+from typing import Any, BinaryIO, NamedTuple
 
+import msgspec
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
+from msgspec import UNSET, structs
 
+from kubeproof.conformance.report.components import tabulate_faults
+from kubeproof.conformance.report.fields import (
+    get_counterexample,
+    get_evidence,
+    get_line,
+    get_replay_command,
+    get_run,
+    get_violations,
+)
 from kubeproof.conformance.report.hazards import hazards_of, summary_of
 from kubeproof.conformance.report.history import FACTS, History, read_facts, read_history
 from kubeproof.conformance.report.results import in_time_order, label_of, title_of
@@ -20,15 +31,22 @@ from kubeproof.conformance.report.sequence import Diagram, draw_sequence
 from kubeproof.conformance.report.store import format_needs
 from kubeproof.conformance.report.time_axis import legend_of, time_axis_of
 from kubeproof.conformance.report.timing import format_failures
+from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence, PropertyViolation, RejectionDetails
+from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails, ExploredHazard
+from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation
+from kubeproof.conformance.run.details.placement import PlacementDetails
+from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
+from kubeproof.conformance.run.details.raft import InteractionDetails
+from kubeproof.conformance.run.details.store import StoreDetails
+from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.properties import counted, unchecked
-from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
+from kubeproof.conformance.run.verdict import Details, InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.table import table
 
 FOLDER = Path(__file__).parent
-HIDDEN = {
-    *("evidence", "violations", "leaders", "core", "legal_prefix", "picture", "diff", "counterexample", "replay", "run"),
-    *("properties", "levels", "guard", "line", "covered", "violation", "outage_survived"),
-}
+HIDDEN = {"diff", "counterexample", "replay", "run", "line", "covered", "violation", "outage_survived"}
 """Details that have a place of their own on the page."""
 IN_MESSAGE = {"event", "accepted", "node", "reason", "field", "expected", "seen"}
 """Details of a rejected event, which the message says."""
@@ -44,13 +62,23 @@ class Section(NamedTuple):
 
     result: Result
     figures: Mapping[str, object]
-    evidence: Sequence[Mapping[str, object]]
+    evidence: Sequence[Evidence]
     history: str
     """The diagram's data as JSON; "" without a diagram."""
     source: str
     """The Run that the diagram shows."""
     sequence: Diagram | None = None
     """What is drawn instead for a Run of a failover."""
+
+    @property
+    def violations(self) -> Sequence[PropertyViolation]:
+        """The violations of the result, the main one first."""
+        return get_violations(self.result)
+
+    @property
+    def replay(self) -> str | None:
+        """The command that reproduces the result."""
+        return get_replay_command(self.result)
 
 
 class Proofs(NamedTuple):
@@ -63,58 +91,98 @@ class Proofs(NamedTuple):
 
 def write_page(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the page."""
-    proofs = [result for result in results if result.kind in ("proof", "mutant") and "evidence" not in result.details]
-    others = sorted((result for result in results if result not in proofs), key=lambda result: ORDER.index(result.verdict))
-    parts = {"sections": [*map(section, others)], "proofs": matrix(proofs)}
-    used = (levels, bars, time_axis, figure, counts, counted, unchecked, shown, text, hazards, summary_of, quote, label_of)
-    functions = {each.__name__: each for each in (*used, reachable, legend_of, in_time_order)}
-    page = _template().render(results=results, incidents=incidents, title_of=title_of, as_json=_as_json, **parts, **functions)
+    proofs = [result for result in results if _is_listed_proof(result)]
+    others = [result for result in results if not _is_listed_proof(result)]
+    others.sort(key=lambda result: ORDER.index(result.verdict))
+    page = _template().render(results=results, sections=[*map(section, others)], proofs=matrix(proofs))
     file.write(page.encode("utf-8", "replace"))
+
+
+def _is_listed_proof(result: Result) -> bool:
+    """Return whether a result is only an item in the list of proofs. One with evidence gets a section of its own."""
+    has_evidence = isinstance(result.details, SolverDetails) and result.details.evidence is not UNSET
+    return result.kind in ("proof", "mutant") and not has_evidence
 
 
 @cache
 def _template() -> Any:
     environment = Environment(loader=FileSystemLoader(FOLDER), autoescape=True, undefined=StrictUndefined, trim_blocks=True)
+    # Templates test the type of details before they read a field: `details is CheckDetails`.
+    for type_ in (BugDetails, CampaignDetails, CheckDetails, ComponentDetails, ManifestsDetails, ProofDetails, SolverDetails):
+        environment.tests[type_.__name__] = lambda details, type_=type_: isinstance(details, type_)
+    environment.globals |= {
+        "as_json": _as_json,
+        "bars": bars,
+        "counted": counted,
+        "counts": counts,
+        "figure": figure,
+        "hazards": hazards,
+        "in_time_order": in_time_order,
+        "incidents": incidents,
+        "label_of": label_of,
+        "legend_of": legend_of,
+        "levels": levels,
+        "quote": quote,
+        "reachable": reachable,
+        "shown": shown,
+        "summary_of": summary_of,
+        "tabulate_faults": tabulate_faults,
+        "text": text,
+        "time_axis": time_axis,
+        "title_of": title_of,
+        "unchecked": unchecked,
+    }
     return environment.get_template("page.html")
 
 
 def section(result: Result) -> Section:
     """A result with its diagram, if there is a Run or one file of facts."""
     details = result.details
-    evidence = in_time_order(cast(Sequence[Mapping[str, object]], details.get("evidence") or ()), result)
-    hidden = HIDDEN | (IN_MESSAGE if "reason" in details else set()) | (AS_USUAL if details.get("as_expected") else set())
-    figures = {name: value for name, value in details.items() if name not in hidden and isinstance(value, int | float | str)}
+    evidence = in_time_order(get_evidence(result), result)
+    figures = _select_figures(details)
     if result.kind == "proof":  # a run of a specification, which has no actors
         return Section(result, {}, evidence, "", "")
     if incidents(result):  # they have their own evidence and pictures
         return Section(result, figures, (), "", "")
+    format_ = details.format if isinstance(details, CheckDetails) else None
     # Merged files have no common order of lines, and a pipe cannot be read again.
-    has_facts = details.get("format") == FACTS and result.subject != "-" and os.path.isfile(result.subject)
-    own = result.subject if has_facts or details.get("format") == "run" else ""
-    path = str(details.get("counterexample") or details.get("run") or own)
-    line = cast(int | None, details.get("line"))
-    causes = [each.get("line") for each in evidence if each.get("file", result.subject) == path]
+    has_facts = format_ == FACTS and result.subject != "-" and os.path.isfile(result.subject)
+    own = result.subject if has_facts or format_ == "run" else ""
+    path = get_run(result) or own
+    line = get_line(result)
+    causes = [item.line for item in evidence if item.file == path]
     if has_facts and causes:
-        line = cast(int, causes[-1])
+        line = causes[-1]
     history = _read(path, line, has_facts=has_facts) if path else None
     if history and (sequence := draw_sequence(history)):
         return Section(result, figures, evidence, "", path, sequence)
-    if history and details.get("counterexample"):
+    if history and get_counterexample(result):
         line = history.lines[-1]
     data = "" if history is None else _as_json(data_of(history, line, causes))
     return Section(result, figures, evidence, data, path)
 
 
-def incidents(result: Result) -> list[Mapping[str, object]]:
+def _select_figures(details: Details) -> dict[str, object]:
+    """Return the numbers and words of a result that the page does not show elsewhere."""
+    hidden = set(HIDDEN)
+    if isinstance(details, RejectionDetails) and details.reason is not UNSET:
+        hidden |= IN_MESSAGE
+    if isinstance(details, ExplorationDetails) and details.as_expected:
+        hidden |= AS_USUAL
+    fields = structs.asdict(details)
+    return {name: value for name, value in fields.items() if name not in hidden and isinstance(value, int | float | str)}
+
+
+def incidents(result: Result) -> list[ManifestViolation]:
     """Return the violations whose steps move pods between nodes."""
-    return [each for each in cast(Iterable[Mapping[str, object]], result.details.get("violations") or ()) if "start" in each]
+    return [violation for violation in get_violations(result) if isinstance(violation, ManifestViolation)]
 
 
-def hazards(result: Result) -> list[tuple[Mapping[str, object], Diagram | None, str]]:
+def hazards(result: Result) -> list[tuple[ExploredHazard, Diagram | None, str]]:
     """Each reachable hazard with its sequence diagram, or else the data of a space-time diagram that opens at its last step."""
-    found: list[tuple[Mapping[str, object], Diagram | None, str]] = []
+    found = []
     for hazard in hazards_of(result):
-        run = _read(hazard["run"], None)
+        run = _read(hazard.run, None) if hazard.run else None
         sequence = draw_sequence(run) if run else None
         data = _as_json(data_of(run, run.lines[-1])) if run and run.lines and not sequence else ""
         found.append((hazard, sequence, data))
@@ -123,7 +191,7 @@ def hazards(result: Result) -> list[tuple[Mapping[str, object], Diagram | None, 
 
 def reachable(results: Iterable[Result]) -> list[str]:
     """Return the names of the hazards that any of the results has reached."""
-    return [*dict.fromkeys(hazard["id"] for result in results for hazard in hazards_of(result))]
+    return [*dict.fromkeys(hazard.id for result in results for hazard in hazards_of(result))]
 
 
 def _read(path: str, line: int | None, *, has_facts: bool = False) -> History | None:
@@ -173,7 +241,7 @@ def shown(result: Result) -> tuple[str, str]:
     """A verdict in words, and the one that gives its colour. Mutants have to be violated, and a hazard is a warning."""
     if result.verdict is Verdict.HOLDS and hazards_of(result):
         return "holds with hazards", "unknown"
-    is_expected = result.kind == "mutant" and result.details.get("expected") == result.verdict.value
+    is_expected = isinstance(result.details, MutantDetails) and result.details.expected is result.verdict
     return (f"{result.verdict.value} as expected", "holds") if is_expected else (result.verdict.value, result.verdict.value)
 
 
@@ -184,7 +252,7 @@ def counts(results: Iterable[Result]) -> list[tuple[tuple[str, str], int]]:
 
 def _as_json(value: object) -> str:
     """JSON inside of a script element, which only `<` could end."""
-    return json.dumps(value, separators=(",", ":")).replace("<", "\\u003c")
+    return json.dumps(value, separators=(",", ":"), default=msgspec.to_builtins).replace("<", "\\u003c")
 
 
 class Bar(NamedTuple):
@@ -203,41 +271,54 @@ def time_axis(result: Result) -> str:
     return "" if (data := time_axis_of(result)) is None else _as_json(data)
 
 
-def bars(core: Sequence[Mapping[str, Any]], violation: object = None) -> tuple[list[str], list[Bar], int]:
-    """The processes, their operations, and the number of different times, of which only the order matters.
+def bars(result: Result) -> tuple[list[str], list[Bar], int]:
+    """Lay out the conflicting operations of a history. The one on the result's line is marked as wrong.
 
-    The operation on the line `violation` is the wrong one.
+    Returns the processes, their operations, and the number of different times, of which only the order matters.
     """
-    times = sorted({each[name] for each in core for name in ("call", "end") if each[name] is not None})
+    if not isinstance(result.details, CheckDetails) or not result.details.core:
+        return [], [], 0
+    core = result.details.core
+    violation = get_line(result)
+    times = sorted({time for operation in core for time in (operation.call, operation.end) if time is not None})
     place = {time: 100 * number / max(1, len(times)) for number, time in enumerate(times)} | {None: 100.0}
-    processes = [*dict.fromkeys(each["process"] for each in core)]
+    processes = [*dict.fromkeys(each.process for each in core)]
     found = []
     for each in core:
-        left = place[each["call"]]
-        right = place[each["end"]]
-        is_wrong = violation is not None and each["line"] == violation
-        found.append(Bar(processes.index(each["process"]), left, right - left, each["operation"], each["line"], is_wrong))
+        left = place[each.call]
+        right = place[each.end]
+        is_wrong = violation is not None and each.line == violation
+        found.append(Bar(processes.index(each.process), left, right - left, each.operation, each.line, is_wrong))
     return processes, found, len(times)
 
 
 def matrix(proofs: Iterable[Result]) -> Proofs:
     """Proofs and mutants as a table."""
-    found = {(str(each.details.get("spec")), each.subject.partition(" ")[2] or each.subject): each for each in proofs}
+    found = {}
+    for result in proofs:
+        spec = result.details.spec if isinstance(result.details, SolverDetails) else None
+        found[str(spec), result.subject.partition(" ")[2] or result.subject] = result
     return Proofs([*dict.fromkeys(spec for spec, _ in found)], [*dict.fromkeys(name for _, name in found)], found)
 
 
 def text(result: Result) -> str:
     """What the terminal shows as a text: a diff, the nodes for a pod, a store's needs, or the times of failovers."""
-    details = result.details
-    if result.kind == "timing":
-        return "\n".join(format_failures(result))
-    if "needs" in details:
-        return "\n".join(format_needs(result))
-    return "\n".join(table(details)) if "refused" in details and "scores" in details else str(details.get("diff") or "")
+    match result.details:
+        case TimingDetails():
+            return "\n".join(format_failures(result))
+        case StoreDetails():
+            return "\n".join(format_needs(result))
+        case PlacementDetails():
+            return "\n".join(table(result.details))
+        case InteractionDetails():
+            return result.details.diff or ""
+    return ""
 
 
 def levels(result: Result) -> list[tuple[int, float]]:
     """The new states at each distance from the first state, with their share of the greatest number in percent."""
-    counts = cast(Sequence[int], result.details.get("levels") or ())
-    most = max(counts, default=1) or 1
+    if not isinstance(result.details, ExplorationDetails) or not result.details.levels:
+        return []
+    counts = result.details.levels
+    most = max(counts) or 1
     return [(count, 100 * count / most) for count in counts]

@@ -5,11 +5,17 @@ from __future__ import annotations
 import os
 import shlex
 import sys
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any, cast
+from collections.abc import Callable, Iterator, Sequence
 
 import click
+from msgspec import UNSET, structs
 
+from kubeproof.conformance.report.fields import get_evidence, get_incident, get_line, get_replay_command, get_violations
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, RejectionDetails
+from kubeproof.conformance.run.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.details.raft import InteractionDetails
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.properties import counted
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -17,6 +23,8 @@ Lines = Callable[[Result], list[str]]
 """Formats a result for people."""
 
 
+INDENT = " " * 10
+"""The lines below a verdict start in the column of its subject."""
 SKIPPED_MAX = 10
 """The line about skipped files names at most so many."""
 _COLOUR = {Verdict.HOLDS: "green", Verdict.VIOLATED: "red", Verdict.UNKNOWN: "yellow", Verdict.INVALID: "magenta"}
@@ -42,47 +50,74 @@ UNCHECKED_MAX, SHOWN_MAX = 30, 5
 
 def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
     """A line with the verdict and, below it, the reason. Of several violations of a property, only the first is shown."""
-    amounts = (_amount(name, value) for name, value in result.details.items() if type(value) is int and name not in _NO_FIGURES)
+    details = result.details
+    fields = structs.asdict(details)
+    amounts = (_amount(name, value) for name, value in fields.items() if type(value) is int and name not in _NO_FIGURES)
     figures = ", ".join(filter(None, (*amounts, counted(result), f"{result.seconds:.2f} s")))
-    lines = [f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures})"]
-    if result.property or result.message:
-        lines.append("          " + ": ".join(printable(text) for text in (result.property, result.message) if text))
-    lines += _rejected_by(result.details)
-    evidence = in_time_order(cast(Sequence[Mapping[str, object]], result.details.get("evidence") or ()), result)
-    at = result.details.get("line")
-    event = result.details.get("event")
-    for item in evidence:
-        if at is None or item["line"] != at or result.details.get("rules") == "raft":  # there each line has a sentence
-            lines.append(f"          {_place(item, result)}{printable(str(item['what']))}")
-        elif event is not None:  # the message describes this event, but names no line
-            lines.append(f"          {_place(item, result)}event {event}")
-    violations = cast(Sequence[Any], result.details.get("violations") or ())
-    lines += [f"          {each['advice']}" for each in violations[:1] if "advice" in each]
-    first_of_each = {each["property"]: each for each in reversed(violations)}
-    for other in violations[1:] if all_violations else [each for each in first_of_each.values() if each != violations[0]][::-1]:
-        lines.append(f"          {other['property']}: {printable(other['message'])}")
-        lines += _rejected_by(other)
-        evidence = in_time_order(other["evidence"], result)
-        lines += [f"          {_place(item, result)}{printable(str(item['what']))}" for item in evidence]
-        lines += [f"          {other['advice']}"] if "advice" in other and f"          {other['advice']}" not in lines else []
-    run = result.details.get("run")
-    if command := result.details.get("replay") or (run and f"kubeproof replay {shlex.quote(str(run))}"):
-        lines += [f"          replay: {printable(str(command))}"] if result.verdict is Verdict.VIOLATED else []
-    if diff := result.details.get("diff"):
-        lines += [f"          {printable(line)}" for line in str(diff).splitlines()]
-    if skipped := cast(Sequence[str], result.details.get("skipped_files")):
+    lines = [*_format_main_violation(result), *_format_other_violations(result, all_violations=all_violations)]
+    command = get_replay_command(result)
+    if isinstance(details, SimulationDetails) and details.run:
+        command = f"kubeproof replay {shlex.quote(details.run)}"
+    if command and result.verdict is Verdict.VIOLATED:
+        lines.append(f"replay: {printable(command)}")
+    if isinstance(details, InteractionDetails) and details.diff:
+        lines += map(printable, details.diff.splitlines())
+    if isinstance(details, CheckDetails) and (skipped := details.skipped_files):
         more = f", and {len(skipped) - SKIPPED_MAX:,} more (--json lists all)" if len(skipped) > SKIPPED_MAX else ""
-        lines.append(f"          skipped, not recognised: {printable(', '.join(skipped[:SKIPPED_MAX]))}{more}")
-    return lines
+        lines.append(f"skipped, not recognised: {printable(', '.join(skipped[:SKIPPED_MAX]))}{more}")
+    return [f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures})", *(INDENT + line for line in lines)]
 
 
-def in_time_order(evidence: Sequence[Mapping[str, object]], result: Result) -> Sequence[Mapping[str, object]]:
+def _format_main_violation(result: Result) -> Iterator[str]:
+    """Yield the message of a result, and the guard, the evidence and the advice of its first violation."""
+    rejection = result.details if isinstance(result.details, RejectionDetails) else RejectionDetails()
+    if result.property or result.message:
+        yield ": ".join(printable(text) for text in (result.property, result.message) if text)
+    if rejection.guard:
+        yield _rejected_by(rejection.guard)
+    line = get_line(result)
+    for item in in_time_order(get_evidence(result), result):
+        # The message already describes the violating line, except by the paper's rules, where that has a sentence of its own.
+        if line is None or item.line != line or rejection.rules == "raft":
+            yield f"{_place(item, result)}{printable(item.what)}"
+        elif rejection.event is not UNSET:  # The message names this event, but not its line.
+            yield f"{_place(item, result)}event {rejection.event}"
+    violations = get_violations(result)
+    if violations and violations[0].advice:
+        yield violations[0].advice
+
+
+def _format_other_violations(result: Result, *, all_violations: bool) -> Iterator[str]:
+    """Yield the violations after the main one. Each advice is given only once."""
+    violations = get_violations(result)
+    if not violations:
+        return
+    main, *others = violations
+    if not all_violations:
+        first_by_property = {violation.property: violation for violation in reversed(violations)}
+        others = [violation for violation in reversed(first_by_property.values()) if violation is not main]
+    advised = {main.advice}
+    for other in others:
+        yield f"{other.property}: {printable(other.message)}"
+        if other.guard:
+            yield _rejected_by(other.guard)
+        for item in in_time_order(other.evidence, result):
+            yield f"{_place(item, result)}{printable(item.what)}"
+        if other.advice and other.advice not in advised:
+            advised.add(other.advice)
+            yield other.advice
+
+
+def in_time_order(evidence: Sequence[Evidence], result: Result) -> Sequence[Evidence]:
     """Sort evidence if the incident has the times of all its lines. JSON starts with the line that completes the violation."""
-    lanes = cast(Mapping[str, Any], result.details.get("incident") or {}).get("lanes", ())
-    times = {(each["file"], each["line"]): each["begin"] for lane in lanes for each in lane["bands"] if each["kind"] == "leader"}
-    times |= {(each["file"], each["line"]): each["time"] for lane in lanes for each in lane["marks"]}
-    if all((each.get("file"), each.get("line")) in times for each in evidence):
-        return sorted(evidence, key=lambda each: times[each["file"], each["line"]])
+    incident = get_incident(result)
+    if incident is None:
+        return evidence
+    times: dict[tuple[str | None, int | None], float]
+    times = {(band.file, band.line): band.begin for lane in incident.lanes for band in lane.bands if band.kind == "leader"}
+    times |= {(mark.file, mark.line): mark.time for lane in incident.lanes for mark in lane.marks}
+    if all((item.file, item.line) in times for item in evidence):
+        return sorted(evidence, key=lambda item: times[item.file, item.line])
     return evidence
 
 
@@ -96,22 +131,19 @@ def _amount(field: str, count: int) -> str:
     return f"{count:,} {_SINGULAR.get(label, label) if count == 1 else label}"
 
 
-def _rejected_by(violation: Mapping[str, object]) -> list[str]:
-    """The guard that rejects a violation, if a specification has one."""
-    guard = cast(Mapping[str, str], violation.get("guard"))
-    return [f"          rejected by {guard['spec']}.{guard['action']}: guard {guard['guard']} fails"] if guard else []
+def _rejected_by(guard: FailedGuard) -> str:
+    return f"rejected by {guard.spec}.{guard.action}: guard {guard.guard} fails"
 
 
-def _place(item: Mapping[str, object], result: Result) -> str:
-    if item["line"] is None:
+def _place(item: Evidence, result: Result) -> str:
+    if item.line is None:
         return ""
-    file = item.get("file", result.subject)
-    return f"line {item['line']}: " if file == result.subject else f"{printable(str(file))}:{item['line']}: "
+    return f"line {item.line}: " if item.file == result.subject else f"{printable(str(item.file))}:{item.line}: "
 
 
 def event_of(result: Result) -> str:
     """Return the event of a result about manifests, such as `drain`. It is empty for all other results."""
-    return str(result.details.get("event", "")) if result.kind == "manifests" else ""
+    return result.details.event if isinstance(result.details, ManifestsDetails) else ""
 
 
 def title_of(result: Result) -> str:
@@ -128,15 +160,18 @@ def coloured(verdict: Verdict) -> str:
 def check_lines(result: Result, *, all_violations: bool = False) -> list[str]:
     """The result for people, with the properties that were not checked; --json says why."""
     lines = lines_for_people(result, all_violations=all_violations)
-    if not_judged := cast(Mapping[str, str], result.details.get("not_judged")):
-        lines.append(f"          not checked: {printable(_name_some([*not_judged], UNCHECKED_MAX))}")
-    if (lag_s := result.details.get("cache_lag_s")) is not None:
-        lines.append(f"          assumed: caches lag by at most {lag_s:g} s, or longer after a disturbance (--cache-lag)")
-    for hazard in cast(Sequence[Mapping[str, Any]], result.details.get("former_leaders", ()))[:SHOWN_MAX]:
-        [line] = hazard["evidence"]
-        lines.append(printable(f"          hazard: {line['file']}:{line['line']}: {hazard['property']}: {hazard['message']}"))
-    for rule, names in cast(Mapping[str, Sequence[str]], result.details.get("audit_rules", {})).items():
-        lines.append(f"          audit rule for {_name_some(names, SHOWN_MAX)}: {rule}")
+    details = result.details
+    if details.not_judged:
+        lines.append(f"{INDENT}not checked: {printable(_name_some([*details.not_judged], UNCHECKED_MAX))}")
+    if not isinstance(details, CheckDetails):
+        return lines
+    if isinstance(lag_s := details.cache_lag_s, int | float):
+        lines.append(f"{INDENT}assumed: caches lag by at most {lag_s:g} s, or longer after a disturbance (--cache-lag)")
+    for hazard in (details.former_leaders or [])[:SHOWN_MAX]:
+        [write] = hazard.evidence
+        lines.append(printable(f"{INDENT}hazard: {write.file}:{write.line}: {hazard.property}: {hazard.message}"))
+    for rule, names in (details.audit_rules or {}).items():
+        lines.append(f"{INDENT}audit rule for {_name_some(names, SHOWN_MAX)}: {rule}")
     return lines
 
 

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, cast
+from collections.abc import Iterator
 
 from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
 from kubeproof.conformance.run.verdict import Result, Verdict
 
 INDENT = " " * 10
@@ -18,26 +18,26 @@ def store_lines(result: Result) -> list[str]:
 
 def format_needs(result: Result) -> list[str]:
     """Return the table of the needs. Of what Kubernetes does not use, only the differences from etcd are listed."""
-    rows = cast(Sequence[Mapping[str, Any]], result.details.get("needs", ()))
-    if not rows:
+    if not isinstance(result.details, StoreDetails) or not result.details.needs:
         return []
-    width = max(len(row["id"]) for row in rows)
+    rows = result.details.needs
+    width = max(len(row.id) for row in rows)
     lines = [f"{'verdict':8}  {'need':{width}}  without it"]
     for row in rows:
-        if row["required"]:
+        if row.required:
             lines += _format_row(row, width)
-    if differences := [row for row in rows if not row["required"] and row["verdict"] != Verdict.HOLDS]:
+    if differences := [row for row in rows if not row.required and row.verdict != Verdict.HOLDS]:
         lines += ["", f"{'verdict':8}  {'differs from etcd':{width}}  why it does not matter"]
         for row in differences:
             lines += _format_row(row, width)
     return [*map(printable, lines), ""]
 
 
-def _format_row(row: Mapping[str, Any], width: int) -> Iterator[str]:
-    is_violated = row["verdict"] == Verdict.VIOLATED
-    verdict = row["verdict"].upper() if is_violated else row["verdict"]
-    yield f"{verdict:8}  {row['id']:{width}}  {row['reason']}"
-    if row["message"]:
-        yield f"{INDENT}  {row['message']}"
+def _format_row(row: StoreNeed, width: int) -> Iterator[str]:
+    is_violated = row.verdict == Verdict.VIOLATED
+    verdict = row.verdict.upper() if is_violated else row.verdict
+    yield f"{verdict:8}  {row.id:{width}}  {row.reason}"
+    if row.message:
+        yield f"{INDENT}  {row.message}"
     if is_violated:
-        yield f"{INDENT}  Kubernetes relies on it in {row['source']}"
+        yield f"{INDENT}  Kubernetes relies on it in {row.source}"

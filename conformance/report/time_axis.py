@@ -8,9 +8,14 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import Any, cast
+from typing import Any
 
+import msgspec
+
+from kubeproof.conformance.report.fields import get_incident, get_violations
 from kubeproof.conformance.report.results import check_lines, printable
+from kubeproof.conformance.run.details.check import Incident, TimelineLane, TimelineMark
+from kubeproof.conformance.run.details.evidence import PropertyViolation
 from kubeproof.conformance.run.ndjson import read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 
@@ -37,57 +42,73 @@ def incident_lines(result: Result, *, all_violations: bool = False) -> list[str]
     """The result, and below it what has happened."""
     incident = _incident(result)
     lines = check_lines(result, all_violations=all_violations)
-    times = [datetime.fromtimestamp(each["time"], UTC) for each in incident.get("sentences", ())]
-    form = "%H:%M:%S" if len({each.date() for each in times}) == 1 else "%m-%d %H:%M:%S"
-    told = [f"{time:{form}} {printable(each['what'])}" for time, each in zip(times, incident.get("sentences", ()), strict=True)]
-    omitted = [f"{incident['omitted']:,} more are on the page"] if incident.get("omitted") else []
-    return [*lines, "", *told, *omitted, ""] if told else lines
+    if incident is None or not incident.sentences:
+        return lines
+    times = [datetime.fromtimestamp(mark.time, UTC) for mark in incident.sentences]
+    form = "%H:%M:%S" if len({time.date() for time in times}) == 1 else "%m-%d %H:%M:%S"
+    story = [f"{time:{form}} {printable(mark.what)}" for time, mark in zip(times, incident.sentences, strict=True)]
+    if incident.omitted:
+        story.append(f"{incident.omitted:,} more are on the page")
+    return [*lines, "", *story, ""]
 
 
 def time_axis_of(result: Result) -> Mapping[str, Any] | None:
-    """The incident with the `texts` of its lines, by file and line."""
+    """Return the incident as JSON for time_axis.js, with the `texts` of its log lines by file and line."""
     incident = _incident(result)
+    if incident is None:
+        return None
     wanted: dict[str, set[int]] = defaultdict(set)
-    for lane in incident.get("lanes", ()):
-        for item in (*lane["bands"], *lane["marks"]):
-            wanted[item["file"]].add(item["line"])
-    return {**incident, "texts": {path: _texts(path, lines) for path, lines in wanted.items()}} if wanted else None
+    for lane in incident.lanes:
+        for item in lane.bands + lane.marks:
+            wanted[item.file].add(item.line)
+    if not wanted:
+        return None
+    return {**msgspec.to_builtins(incident), "texts": {path: _texts(path, lines) for path, lines in wanted.items()}}
 
 
 def legend_of(result: Result) -> str:
     """Explain the kinds of bands and marks that the time axis has."""
-    lanes = _incident(result).get("lanes", ())
-    drawn = {(part, each["kind"]) for lane in lanes for part in ("bands", "marks") for each in lane[part]}
+    incident = _incident(result)
+    if incident is None:
+        return ""
+    drawn = {("bands", band.kind) for lane in incident.lanes for band in lane.bands}
+    drawn |= {("marks", mark.kind) for lane in incident.lanes for mark in lane.marks}
     return " ".join(text for kind, text in _LEGEND.items() if kind in drawn)
 
 
-def _incident(result: Result) -> Mapping[str, Any]:
-    """The incident in a result, with a mark for each violation that it lacks, and a sentence for the first of each property."""
-    incident = cast(Mapping[str, Any], result.details.get("incident") or {})
-    lanes = {lane["name"]: lane for lane in incident.get("lanes", ())}
-    marked = {(mark["file"], mark["line"]) for lane in lanes.values() for mark in lane["marks"] if mark["kind"] in _RED}
-    marks = [*_marks(cast(Sequence[Any], result.details.get("violations", ())), marked)] if incident else []
+def _incident(result: Result) -> Incident | None:
+    """Return the incident, with a mark for each violation that it lacks, and a sentence for the first of each property."""
+    incident = get_incident(result)
+    if incident is None:
+        return None
+    lanes = {lane.name: lane for lane in incident.lanes}
+    marked = {(mark.file, mark.line) for lane in lanes.values() for mark in lane.marks if mark.kind in _RED}
+    marks = [*_marks(get_violations(result), marked)]
     if not marks:
         return incident
-    lane = lanes.get(VIOLATIONS, {"name": VIOLATIONS, "bands": [], "marks": []})
-    lanes[VIOLATIONS] = lane | {"marks": [*lane["marks"], *(mark for _, mark in marks)]}
-    sentences = sorted([*incident["sentences"], *dict(marks[::-1]).values()], key=lambda each: each["time"])
-    return {**incident, "lanes": [*lanes.values()], "sentences": sentences}
+    lane = lanes.get(VIOLATIONS, TimelineLane(VIOLATIONS, [], []))
+    lanes[VIOLATIONS] = TimelineLane(VIOLATIONS, lane.bands, [*lane.marks, *(mark for _, mark in marks)])
+    first_by_property = dict(reversed(marks))
+    sentences = sorted([*incident.sentences, *first_by_property.values()], key=lambda mark: mark.time)
+    return Incident([*lanes.values()], sentences, incident.omitted)
 
 
-def _marks(violations: Sequence[Any], marked: set[tuple[str, int]]) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Marks with their properties. The history is ordered by versions and keeps few times, so these are read from the lines."""
-    wanted: dict[str, dict[int, Any]] = defaultdict(dict)
+def _marks(violations: Sequence[PropertyViolation], marked: set[tuple[str, int]]) -> Iterator[tuple[str, TimelineMark]]:
+    """Yield the property and a mark for each violation that is not `marked` yet.
+
+    The checker orders writes by resourceVersion and keeps few times, so these are read from the logs again.
+    """
+    wanted: dict[str, dict[int, PropertyViolation]] = defaultdict(dict)
     for violation in violations:
-        for evidence in violation["evidence"][:1]:
-            if (evidence["file"], evidence["line"]) not in marked:
-                wanted[evidence["file"]].setdefault(evidence["line"], violation)
+        for evidence in violation.evidence[:1]:
+            if evidence.file and evidence.line and (evidence.file, evidence.line) not in marked:
+                wanted[evidence.file].setdefault(evidence.line, violation)
     for path, by_line in wanted.items():
         for line, text in sorted(_read(path, set(by_line))):
             if (time := _time_in(text)) is not None:
-                name = by_line[line]["property"]
-                message = by_line[line]["message"].removeprefix(f"line {line}: ")
-                yield name, {"time": time, "what": f"{name}: {message}", "file": path, "line": line, "kind": "wrong"}
+                name = by_line[line].property
+                message = by_line[line].message.removeprefix(f"line {line}: ")
+                yield name, TimelineMark(time, f"{name}: {message}", path, line, "wrong")
 
 
 def _time_in(text: bytes) -> float | None:

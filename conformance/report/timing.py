@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import cast
-
 from kubeproof.conformance.report.results import lines_for_people
+from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.verdict import Result
 
 
@@ -16,12 +14,11 @@ def format_timing(result: Result) -> list[str]:
 
 def format_failures(result: Result) -> list[str]:
     """Return the table of the failures. An invalid timing has none."""
-    failures = cast(Mapping[str, Mapping[str, float | None]], result.details.get("failures"))
-    if not failures:
+    if not isinstance(result.details, TimingDetails):
         return []
     rows = [("after", "without a leader", "two leaders")]
-    for name, times in failures.items():
-        together = "no" if times["together"] is None else f"for up to {times['together']:g} s"
-        rows.append((name, f"{times['first']:g} to {times['last']:g} s", together))
-    outage = f"the leader survives an outage of the API server that is shorter than {result.details['outage_survived']:g} s"
+    for name, times in result.details.failures.items():
+        together = "no" if times.together is None else f"for up to {times.together:g} s"
+        rows.append((name, f"{times.first:g} to {times.last:g} s", together))
+    outage = f"the leader survives an outage of the API server that is shorter than {result.details.outage_survived:g} s"
     return [*(f"{name:16}  {alone:18}  {together}" for name, alone, together in rows), outage]

@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, RejectionDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 
@@ -87,25 +89,16 @@ class Format(NamedTuple):
     takes_cache_lag: bool = False
 
 
-class Evidence(NamedTuple):
-    """A line of a file that shows something. `line` is None where the file is JSON on many lines."""
-
-    file: str
-    line: int | None
-    what: str
-
-
 class Violation(NamedTuple):
     """A violated property of a recording that is judged as a whole. `reason` is one sentence.
 
-    `guard` has the guard that rejects it: the names of the specification (`spec`), the `action` and the `guard`.
-    `advice` says whether the system allows it, and what to do.
+    `guard` is the guard of a specification that forbids it. `advice` says whether the system allows it, and what to do.
     """
 
     property: str
     reason: str
     evidence: Sequence[Evidence] = ()
-    guard: Mapping[str, str] = {}
+    guard: FailedGuard | None = None
     advice: str = ""
 
 
@@ -122,7 +115,7 @@ class Judged(NamedTuple):
     violations: Sequence[Violation] = ()
     assumptions: int = 0
     remark: str = ""
-    details: Mapping[str, object] = {}
+    details: CheckDetails = CheckDetails()
     not_judged: Mapping[str, str] = {}
     files: Sequence[str] = ()
 
@@ -176,7 +169,7 @@ class Rejected(Exception):
         """One sentence for the user."""
         raise NotImplementedError
 
-    def details(self, path: str) -> Mapping[str, object]:
+    def details(self, path: str) -> RejectionDetails:
         """The fields of the result that explain the violation; `path` is the judged file."""
         raise NotImplementedError
 

@@ -9,56 +9,56 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import cast
+
+from msgspec import UNSET
 
 from kubeproof.conformance.run.names import similar, unknown_value
-from kubeproof.conformance.run.verdict import Result, Verdict, shortened
+from kubeproof.conformance.run.verdict import Details, Result, Verdict, shortened
 
 ENDED_EARLY = "the search is incomplete"
 """How the reason begins for the properties that a violation or a limit has left unchecked. The verdict says that already."""
 _DECIDED = Verdict.HOLDS, Verdict.VIOLATED
 
 
-def checked(result: Result) -> dict[str, str]:
+def checked(result: Result) -> dict[str, Verdict]:
     """Return the properties that hold or are violated, with their verdicts."""
-    return {name: verdict for name, verdict in _detail(result, "properties").items() if verdict in _DECIDED}
+    return {name: verdict for name, verdict in (result.details.properties or {}).items() if verdict in _DECIDED}
 
 
 def unchecked(result: Result) -> dict[str, str]:
     """Return the other properties, each with what is lacking. A property whose check has reached a limit is among them."""
-    unfinished = dict.fromkeys(_detail(result, "properties"), "its check did not finish")
+    reasons = dict.fromkeys(result.details.properties or (), "its check did not finish")
+    reasons |= result.details.not_judged or {}
     done = checked(result)
-    return {name: why for name, why in (unfinished | _detail(result, "not_judged")).items() if name not in done}
-
-
-def _detail(result: Result, name: str) -> dict[str, str]:
-    return dict(cast(Mapping[str, str], result.details.get(name) or {}))
+    return {name: why for name, why in reasons.items() if name not in done}
 
 
 def counted(result: Result) -> str:
     """Return the numbers of checked and unchecked properties in words, or "" if the result is not about properties."""
-    if "properties" not in result.details:
+    if result.details.properties is UNSET:
         return ""
     done = len(checked(result))
     return f"{done} {'property' if done == 1 else 'properties'} checked, {len(unchecked(result))} not checked"
 
 
-def judged_as(held: Iterable[str], violated: Iterable[str] = (), not_judged: Mapping[str, str] = {}) -> dict[str, object]:
+def judged_as(held: Iterable[str], violated: Iterable[str] = (), not_judged: Mapping[str, str] = {}) -> Details:
     """Return the details that say which properties an engine has checked, and what is lacking for the others."""
-    properties = dict.fromkeys(held, Verdict.HOLDS.value) | dict.fromkeys(violated, Verdict.VIOLATED.value)
-    return {"properties": properties, "not_judged": {name: why for name, why in not_judged.items() if name not in properties}}
+    properties = dict.fromkeys(held, Verdict.HOLDS) | dict.fromkeys(violated, Verdict.VIOLATED)
+    return Details(properties=properties, not_judged={name: why for name, why in not_judged.items() if name not in properties})
 
 
 def about(result: Result, name: str) -> Result:
     """Return the result with `name` as its only property, whose verdict is that of the result."""
-    is_decided = result.verdict in _DECIDED
-    properties, not_judged = ({name: result.verdict.value}, {}) if is_decided else ({}, {name: result.message})
-    return replace(result, details={**result.details, "properties": properties, "not_judged": not_judged})
+    if result.verdict in _DECIDED:
+        only = Details(properties={name: result.verdict}, not_judged={})
+    else:
+        only = Details(properties={}, not_judged={name: result.message})
+    return replace(result, details=result.details | only)
 
 
 def substantiated(result: Result) -> Result:
     """Return the result, but `unknown` if it says `holds` although no property was checked."""
-    if result.verdict is not Verdict.HOLDS or "properties" not in result.details or checked(result):
+    if result.verdict is not Verdict.HOLDS or result.details.properties is UNSET or checked(result):
         return result
     lacking = "; ".join(dict.fromkeys(unchecked(result).values())) or "there is nothing that a property is about"
     return _unknown(result, shortened(f"no property was checked: {lacking}"))
@@ -76,7 +76,8 @@ def requiring(result: Result, names: Iterable[str]) -> Result:
     # A violation or invalid input says more than a missing property, so only `holds` is replaced.
     if result.verdict is not Verdict.HOLDS or not missing:
         return result
-    details = {"properties": {}, **result.details, "not_judged": _detail(result, "not_judged") | missing}
+    details = result.details
+    details |= Details(properties=details.properties or {}, not_judged=(details.not_judged or {}) | missing)
     reasons = "; ".join(f"{name} is required, but was not checked: {why}" for name, why in missing.items())
     return _unknown(replace(result, details=details), reasons)
 

@@ -11,6 +11,8 @@ from typing import Any, NamedTuple, TypeVar
 
 import msgspec
 
+from kubeproof.conformance.run.details.evidence import RejectionDetails
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import judged_as, substantiated
@@ -26,14 +28,14 @@ class Outcome(NamedTuple):
     verdict: Verdict
     property: str | None
     message: str
-    details: dict[str, object]
-    evidence: Callable[[str | None], Mapping[str, object]] | None = None
+    details: SimulationDetails
+    evidence: Callable[[str | None], RejectionDetails] | None = None
     """Further details of a violation in a Run with this path."""
 
 
 def simulated(
     system: str,
-    given: Mapping[str, Any],
+    given: SimulationDetails,
     run_into: Callable[[Limits, LineSink | None], Outcome],
     out: str | None = None,
     limits: Limits | None = None,
@@ -46,12 +48,14 @@ def simulated(
     with nullcontext() if out is None else replacing(out) as file:
         outcome = run_into(limits or Limits(), file)
     if outcome.verdict is Verdict.VIOLATED and out is None:
-        out = str(Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{system}-seed-{given['seed']}.ndjson")
+        out = str(Path(tempfile.mkdtemp(prefix="kubeproof-")) / f"{system}-seed-{given.seed}.ndjson")
         with replacing(out) as file:
             run_into(Limits(), file)
-    details = {**judged_as(()), **outcome.details, "run": out, **given, **(outcome.evidence(out) if outcome.evidence else {})}
+    details = SimulationDetails(run=out) | judged_as(()) | outcome.details | given
+    if outcome.evidence:
+        details |= outcome.evidence(out)
     seconds = time.perf_counter() - begun
-    subject = f"{system} seed {given['seed']}"
+    subject = f"{system} seed {given.seed}"
     return substantiated(Result(subject, "simulation", outcome.verdict, outcome.property, outcome.message, seconds, details))
 
 

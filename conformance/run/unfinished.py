@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterable
 from contextlib import suppress
+from dataclasses import replace
 from hashlib import file_digest, sha256
 from pathlib import Path
 from typing import Any, Generic, TypeVar
@@ -16,7 +17,8 @@ from typing import Any, Generic, TypeVar
 import msgspec
 
 from kubeproof.conformance.run.cache import cache_folder
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.details.kinds import read_details
+from kubeproof.conformance.run.verdict import Details, Result, Verdict
 
 PACKAGE = Path(__file__).parents[2]
 PARTS = ("models", "impl", "conformance", "traces")
@@ -70,11 +72,15 @@ class Unfinished(Generic[T]):
             os.unlink(self._path)
 
 
+_StoredResult = tuple[Result, dict[str, object]]
+"""A result, and apart from it its details, whose type is known only after its kind was read."""
+
+
 class UnfinishedResults:
     """The results of a command that judges many subjects. Only those that hold are kept: evidence is found again."""
 
     def __init__(self, command: str) -> None:
-        self._kept: Unfinished[Result] = Unfinished((command, program_digest()), Result)
+        self._kept: Unfinished[_StoredResult] = Unfinished((command, program_digest()), _StoredResult)
         self._has_unknown = False
 
     def left(self, names: Iterable[str]) -> list[str]:
@@ -84,10 +90,11 @@ class UnfinishedResults:
     def judged(self, name: str, judge: Callable[[], Result]) -> Result:
         """The result of an interrupted run, or a new one. `name` has everything that it depends on besides the program."""
         if kept := self._kept.get(name):
-            return kept
+            result, fields = kept
+            return replace(result, details=read_details(result.kind, fields))
         result = judge()
         if result.verdict is Verdict.HOLDS:
-            self._kept.add(name, result)
+            self._kept.add(name, (replace(result, details=Details()), dict(result.details)))
         self._has_unknown |= result.verdict is Verdict.UNKNOWN
         return result
 

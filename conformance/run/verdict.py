@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import json
+from abc import ABCMeta
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
+from typing import Self, TypeVar
+
+import msgspec
+from msgspec import UNSET, Struct, StructMeta, UnsetType, structs
 
 
 class Verdict(StrEnum):
@@ -19,6 +25,41 @@ class Verdict(StrEnum):
     """The input or an assumption is broken."""
 
 
+class _MappingStructMeta(StructMeta, ABCMeta):
+    """Lets a Struct inherit from Mapping, which has another metaclass."""
+
+
+class Details(Mapping[str, object], Struct, metaclass=_MappingStructMeta, kw_only=True):
+    """The fields that a result has besides its verdict. Each kind of result has a subclass in details/.
+
+    kubeproof reads the attributes. For scripts and tests, details are also a read-only mapping with the values of `--json`.
+    """
+
+    properties: dict[str, Verdict] | UnsetType = UNSET
+    """The verdict of each property that was worked on, in the commands that have `--require`."""
+    not_judged: dict[str, str] | UnsetType = UNSET
+    """Each property that was not checked, with what is lacking for it."""
+
+    def __iter__(self) -> Iterator[str]:
+        return (name for name in self.__struct_fields__ if getattr(self, name) is not UNSET)
+
+    def __len__(self) -> int:
+        return sum(1 for _ in self)
+
+    def __getitem__(self, name: str) -> object:
+        if name not in self.__struct_fields__ or getattr(self, name) is UNSET:
+            raise KeyError(name)
+        # Unlike msgspec, json takes subclasses of str, int and float, which numpy and custom models may supply.
+        return msgspec.to_builtins(getattr(self, name), enc_hook=lambda value: json.loads(json.dumps(value)))
+
+    def __or__(self, other: Details) -> Self:
+        """Return a copy in which the fields that `other` has set are replaced. `other` has this type or one of its bases."""
+        return structs.replace(self, **{name: getattr(other, name) for name in other})
+
+
+DetailsT = TypeVar("DetailsT", bound=Details)
+
+
 @dataclass(frozen=True, slots=True)
 class Result:
     """The verdict on one input, with its explanation."""
@@ -28,15 +69,30 @@ class Result:
     kind: str
     """What was done, as a noun: check, exploration, simulation and so on."""
     verdict: Verdict
+    """`holds`, `violated`, `unknown` or `invalid`."""
     property: str | None = None
-    """The id of the first violated property."""
+    """The id of the first violated property, if there is one."""
     message: str = ""
     """One sentence without a newline."""
     seconds: float = 0.0
-    details: Mapping[str, object] = field(default_factory=dict)
-    """The fields that this kind adds (docs/command-line.md). They must be serializable as JSON."""
+    """The time that it took: wall time, or for proofs the solver's time."""
+    details: Details = field(default_factory=Details)
+    """The fields that this kind adds. A mapping of JSON values is converted to the type of the kind."""
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.details, Details):
+            from kubeproof.conformance.run.details.kinds import read_details  # The kinds import this module.
+
+            object.__setattr__(self, "details", read_details(self.kind, self.details))
+
+    def get_details(self, type_: type[DetailsT]) -> DetailsT:
+        """Return the details to a caller that knows their type, since it has called the engine. Raises TypeError otherwise."""
+        if not isinstance(self.details, type_):
+            raise TypeError(f"expected {type_.__name__} for {self.subject}, got {type(self.details).__name__}: {self.message}")
+        return self.details
 
     def as_json(self) -> dict[str, object]:
+        """Return the object that `--json` prints."""
         return {
             "subject": self.subject,
             "kind": self.kind,

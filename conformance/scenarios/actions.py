@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from typing import cast
+from collections.abc import Sequence
 
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.models.catalogue import NAMES, load
@@ -19,8 +19,9 @@ def taken_actions(explorations: Sequence[Result]) -> Result:
         return Result("actions", "exploration", Verdict.UNKNOWN, message="not all scenarios were explored")
     taken = Counter[str]()
     for result in explorations:
-        for name, refined in cast(Mapping[str, Mapping[str, Mapping[str, int]]], result.details.get("refines", {})).items():
-            taken.update({f"{name}.{action}": steps for action, steps in refined["actions"].items()})
+        if isinstance(result.details, ExplorationDetails) and result.details.refines:
+            for name, counts in result.details.refines.items():
+                taken.update({f"{name}.{action}": steps for action, steps in counts.actions.items()})
     actions = [f"{name}.{action}" for name in NAMES for action in load(name).actions]
     if wrong := [f"no scenario takes {action}" for action in actions if not taken[action]]:
         return Result("actions", "exploration", Verdict.VIOLATED, ALL_TAKEN, "; ".join(wrong), details=judged_as((), [ALL_TAKEN]))

@@ -9,6 +9,8 @@ from contextlib import nullcontext
 from dataclasses import replace
 from typing import Any
 
+from msgspec import UNSET
+
 from kubeproof.conformance.explore.explorer import Exploration
 from kubeproof.conformance.nodes.agreement import Agreement, questions
 from kubeproof.conformance.nodes.catalogue import REFERENCE, Options, node_of, options_of
@@ -18,6 +20,7 @@ from kubeproof.conformance.nodes.observable import Pairs
 from kubeproof.conformance.nodes.options import every_option, refuse
 from kubeproof.conformance.nodes.outcome import Difference
 from kubeproof.conformance.nodes.random_walks import RandomWalks, started, unbounded
+from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup, DifferingStep
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -63,8 +66,9 @@ def compare(
     if found:
         verdict = Verdict.VIOLATED
         message = f"{_differ(found, agreement.asked)}; {agreement.behind:,} behind them were not compared"
-    figures = {"states": exploration.statistics.distinct, "local_transitions": agreement.asked}
-    return _result(name, node, verdict, message, begun_s, figures, found)
+    states = exploration.statistics.distinct
+    details = ComparisonDetails(node, states=states, local_transitions=agreement.asked, differences=grouped(found))
+    return _result(name, verdict, message, begun_s, details)
 
 
 def compare_observable(
@@ -100,7 +104,8 @@ def compare_observable(
         if states == 1:
             raise InvalidInput(name, None, NOTHING_HAPPENS)
         message = f"equal in messages and public state on all {asked:,} local transitions reachable in {states:,} global states"
-    return _result(name, node, verdict, message, begun_s, {"states": states, "local_transitions": asked}, found)
+    details = ComparisonDetails(node, states=states, local_transitions=asked, differences=grouped(found))
+    return _result(name, verdict, message, begun_s, details)
 
 
 def _differ(found: Sequence[Difference], asked: int) -> str:
@@ -127,7 +132,8 @@ def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int,
     if found is not None:
         verdict = Verdict.VIOLATED
         message = f"a difference after {len(found.history)} steps of one member; found by {walks.taken:,} random ones"
-    return _result(name, node, verdict, message, begun_s, {"walked": walks.taken, "seed": seed}, [] if found is None else [found])
+    details = ComparisonDetails(node, walked=walks.taken, seed=seed, differences=[] if found is None else grouped([found]))
+    return _result(name, verdict, message, begun_s, details)
 
 
 def _loaded(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
@@ -148,36 +154,21 @@ def program(node: str, setup: Setup, options: Options, own: Options | None = Non
     return child
 
 
-def _result(
-    name: str,
-    node: str,
-    verdict: Verdict,
-    message: str,
-    begun_s: float,
-    figures: dict[str, int],
-    differences: Iterable[Difference],
-) -> Result:
-    details = {"node": node, **figures, "differences": grouped(differences)}
+def _result(name: str, verdict: Verdict, message: str, begun_s: float, details: ComparisonDetails) -> Result:
     broken = AGREEMENT if verdict is Verdict.VIOLATED else None
     return about(Result(name, KIND, verdict, broken, message, time.perf_counter() - begun_s, details), AGREEMENT)
 
 
-def grouped(differences: Iterable[Difference]) -> list[dict[str, Any]]:
+def grouped(differences: Iterable[Difference]) -> list[DifferenceGroup]:
     """Group differences by the fields that differ, the most frequent first. Each has the first difference and some others."""
     alike: dict[tuple[str, ...], list[Difference]] = defaultdict(list)
     for each in differences:
         alike[each.fields].append(each)
     return [
-        {
-            "fields": list(cause),
-            "count": len(found),
-            "first": _told(found[0]),
-            "others": [_told(each) for each in found[1 : OTHERS_MAX + 1]],
-        }
+        DifferenceGroup(list(cause), len(found), _told(found[0]), [_told(each) for each in found[1 : OTHERS_MAX + 1]])
         for cause, found in sorted(alike.items(), key=lambda item: -len(item[1]))
     ]
 
 
-def _told(found: Difference) -> dict[str, Any]:
-    told = {"member": found.number, "state": found.state, "event": found.event, "ours": found.ours, "theirs": found.theirs}
-    return {**told, "history": list(found.history)} if found.history else told
+def _told(found: Difference) -> DifferingStep:
+    return DifferingStep(found.number, found.state, found.event, found.ours, found.theirs, list(found.history) or UNSET)

@@ -9,28 +9,27 @@ from kubeproof.conformance.explore.plain import first_state, successors
 from kubeproof.conformance.explore.predicates import size_of
 from kubeproof.conformance.explore.system import LINK, MESSAGES, Default, Model
 from kubeproof.conformance.explore.whole import WholeExploration
+from kubeproof.conformance.run.details.exploration import SearchBound
 from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.own_model import is_own
 from kubeproof.conformance.scenarios.scenario import Scenario
 
 Search = Exploration | WholeExploration
-Bounds = dict[str, dict[str, object]]
-"""By the name of its setting: the `value` of a bound, the number of steps that it has `dropped`, and whether it `is_size`."""
 
 
-def bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> Bounds:
+def bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> dict[str, SearchBound]:
     """Describe the bounds and budgets that have dropped so many steps."""
     link_max = model.messages_max if model.link_max is None else model.link_max
     values = {MESSAGES: int(model.messages_max), LINK: int(link_max), **model.budgets, **model.bounds}
     counts: dict[str, int] = {}
-    found: Bounds = {}
+    found = {}
     for bound, value in values.items():
-        if dropped.get(bound):
+        if value is not None and dropped.get(bound):
             name = model.set_by.get(bound, bound)
             counts[name] = counts.get(name, 0) + dropped[bound]
             shown = scenario.size.get(name, value) if bound == MESSAGES else value  # it may be a multiple of its size
-            found[name] = {"value": shown, "dropped": counts[name], "is_size": name in scenario.size}
+            found[name] = SearchBound(value=shown, dropped=counts[name], is_size=name in scenario.size)
     return found
 
 
@@ -82,7 +81,7 @@ def too_narrow(scenario: Scenario, exploration: Search, *, is_violated: bool) ->
     found = exploration.statistics
     dropped = bounds(scenario, model, dropped_steps(exploration))
     if found.distinct == 1 and (found.outside or not is_violated) and _stands_still(model):
-        names = ", ".join(f"{name}={each['value']}" for name, each in dropped.items())
+        names = ", ".join(f"{name}={bound.value}" for name, bound in dropped.items())
         return "no step changes the initial state" + (f" within {names}" if names else ": expected an event that is enabled")
     if isinstance(exploration, Exploration) and (count := found.dropped.get(MESSAGES)):
         if isinstance(model.messages_max, Default):

@@ -10,9 +10,10 @@ from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
+from msgspec import UNSET
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.explore import known_steps, liveness, saving, symmetry
@@ -29,6 +30,8 @@ from kubeproof.conformance.proofs.custom_file import names_file
 from kubeproof.conformance.refinement.goals import list_theorems
 from kubeproof.conformance.refinement.maps import RefinementMap
 from kubeproof.conformance.refinement.whole import StateMapping, compare
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.exploration import ExplorationDetails, ExploredHazard, LastStep, RefinementCounts
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import unknown_value
@@ -114,9 +117,9 @@ def explore(name: str, settings: Iterable[str], limits: Limits, how: How = How()
     if not settings and how.node is None:
         how = replace(how, refines=(*scenario.refines, *how.refines))
     result = explore_scenario(name, scenario, limits, how)
-    if (settings or how.forbids) and not result.details["as_expected"]:
+    if (settings or how.forbids) and not result.get_details(ExplorationDetails).as_expected:
         message = "" if result.verdict is Verdict.HOLDS else result.message
-        return replace(result, message=message, details={**result.details, "as_expected": None})
+        return replace(result, message=message, details=result.details | ExplorationDetails(as_expected=None))
     return result
 
 
@@ -157,7 +160,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         judge(found, exploration, limits)
         for mapping in mappings:
             _compare(found, name, scenario, exploration, mapping, limits)
-        if found.details["complete"]:
+        if found.details.complete:
             refined = [map_for(spec, model) for spec in specs if spec not in mappings and spec in found.properties]
             _check_goals(found, name, scenario, refined, exploration, limits)
         if found.verdict is Verdict.HOLDS and not found.properties:
@@ -165,7 +168,7 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
             found.message = NOTHING_TO_CHECK
     except NotShown as violated:
         found.violate(violated.broken.property.id, str(violated))
-        found.details["steps"] = violated.broken.depth
+        found.details.steps = violated.broken.depth
         found.not_judged |= dict.fromkeys(specs, str(violated.limit))
         is_finished = False  # the checkpoint stays, for a search with more time
     except (LimitReached, WorkerLost) as limit:
@@ -182,10 +185,15 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         known_steps.keep(key, tables.steps)
     as_pinned = scenario.pinned() in (None, exploration.statistics.distinct)
     as_expected = as_pinned and scenario.expects(found.verdict, found.broken) and found.not_judged.keys().isdisjoint(specs)
-    found.details["bounds"] = coverage.bounds(scenario, model, coverage.dropped_steps(exploration))
-    found.details |= _figures(exploration) | {"resumed": resumed, "local_steps": computed - recalled}
-    found.details["local_step_seconds"] = round(seconds, 3)
-    found.details |= {"expected": scenario.expected.value, "expected_property": scenario.property, "as_expected": as_expected}
+    found.details.bounds = coverage.bounds(scenario, model, coverage.dropped_steps(exploration))
+    found.details |= _figures(exploration) | ExplorationDetails(
+        resumed=resumed,
+        local_steps=computed - recalled,
+        local_step_seconds=round(seconds, 3),
+        expected=scenario.expected,
+        expected_property=scenario.property,
+        as_expected=as_expected,
+    )
     return found.result(name, [*coverage.property_ids(model), *specs, *goals], time.perf_counter() - begun)
 
 
@@ -204,7 +212,7 @@ def _list_goals(scenario: Scenario, asked: Iterable[str], model: Model) -> list[
 
 
 def _describe_limit(limit: Exception, found: Findings, search: Search) -> str:
-    if found.details["complete"]:
+    if found.details.complete:
         return f"{limit} before all steps and goals were checked: raise it, or explore a smaller size"
     return f"{limit} at depth {search.statistics.depth}"
 
@@ -266,23 +274,33 @@ def _explore(exploration: Search, limits: Limits) -> Violation | None:
     return None
 
 
-def _observed(name: str, scenario: Scenario, exploration: Search, limits: Limits) -> dict[str, object]:
+def _observed(name: str, scenario: Scenario, exploration: Search, limits: Limits) -> ExplorationDetails:
     """For each observable situation a shortest path with its Run, or None if it was not seen."""
     model = exploration.model
     found = []
     for each in model.observable:
         if (each.components or 0) > len(model.component_names):
             continue
-        hazard: dict[str, object] = {"id": each.id, "sentence": _deny(each.sentence), "steps": None}
+        hazard = ExploredHazard(each.id, _deny(each.sentence), prevention=model.preventions.get(each.id))
         if each.id in exploration.witnessed:
             alone = replace(model, always=(each,), may_end=None, sometimes=(), observable=(), recoverable=(), eventually=())
             way = exploration.way_to_witness(each.id) if isinstance(exploration, WholeExploration) else shortest(alone, limits)[1]
             path = _kept(name, f"-{each.id}", msgspec.structs.replace(scenario, forbid=[each.id]), model, way)
-            hazard["sentence"] = each.sentence
-            hazard |= {"steps": recorded.sentences(model, way), "run": str(path), "replay": _replay(name, scenario, path)}
-            hazard |= _place(model, way)
-        found.append(hazard | {"prevention": model.preventions.get(each.id)})
-    return {"observable": found} if found else {}
+            hazard.sentence = each.sentence
+            _attach_run(hazard, name, scenario, model, way, path)
+        found.append(hazard)
+    return ExplorationDetails(observable=found or UNSET)
+
+
+def _attach_run(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, way: Way, path: Path) -> None:
+    """Mark a hazard as reached by these steps, whose Run is at `path`."""
+    hazard.steps = recorded.sentences(model, way)
+    hazard.run = str(path)
+    hazard.replay = _replay(name, scenario, path)
+    if last := _place(model, way):
+        hazard.actor = last.actor
+        hazard.step = last.step
+        hazard.line = last.line
 
 
 def _deny(sentence: str) -> str:
@@ -294,7 +312,7 @@ def _deny(sentence: str) -> str:
 
 def _conclude(found: Findings, scenario: Scenario, exploration: Search, lacking: str | None) -> None:
     """Judge a complete search without a violation: by what it is `lacking`, by its pinned count, and by its witnesses."""
-    found.details["complete"] = True
+    found.details.complete = True
     if exploration.model.validate is not None:
         exploration.model.validate(exploration.taken_steps())
     if lacking:
@@ -324,7 +342,7 @@ def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[
 
     def judge(found: Findings, exploration: Search, limits: Limits) -> None:
         sentences: list[str] = []
-        refines: dict[str, object] = {}
+        refines: dict[str, RefinementCounts] = {}
         for name in dict.fromkeys((*own, *asked)):
             try:
                 refined = refine(map_for(name, model), model, exploration.taken_steps(), limits)
@@ -338,12 +356,13 @@ def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[
                 lines = refined.described(model)
                 sentences += [f"{len(refined.refused)} local steps are no steps of {name}: {lines[-1]}.", *lines]
                 found.properties[name] = Verdict.VIOLATED
-            elif found.details["complete"] and found.verdict is not Verdict.UNKNOWN:
+            elif found.details.complete and found.verdict is not Verdict.UNKNOWN:
                 found.properties[name] = Verdict.HOLDS
-        found.details |= {"refines": refines} if refines else {}
+        if refines:
+            found.details.refines = refines
         if found.verdict is Verdict.HOLDS and sentences:
             found.verdict, found.broken, found.message = Verdict.VIOLATED, NOT_REFINED, sentences[0]
-            found.details["evidence"] = [{"file": None, "line": None, "what": line} for line in sentences]
+            found.details.evidence = [Evidence(None, None, sentence) for sentence in sentences]
 
     return judge
 
@@ -358,10 +377,10 @@ def _compare(found: Findings, name: str, scenario: Scenario, search: Search, fil
         if not compared.problem:
             _check_goals(found, name, scenario, [mapping], search, limits)
     spec = mapping.specification.name
-    found.details["refines"] = {**cast(dict[str, object], found.details.get("refines", {})), file: compared.details()}
+    found.details.refines = (found.details.refines or {}) | {file: compared.details()}
     if compared.problem:
         found.details |= evidence(name, scenario, model, Violation(NOT_REFINED, "", compared.way, [], False))
-        del found.details["replay"]  # a replay has no mapping, so it would not find this
+        found.details.replay = UNSET  # a replay has no mapping, so it would not find this
         found.verdict = Verdict.VIOLATED
         found.broken = NOT_REFINED
         found.message = f"The model departs from {spec} after {steps_text(len(compared.way))}: {compared.problem}."
@@ -401,10 +420,11 @@ def _check_goals(
                     found.message = f"{id_} was not checked, as {unchecked}: {TO_GO_ON}"
             elif hazard is not None:
                 found.not_judged[id_] = f"Kubernetes as released does not guarantee it: see the hazard {hazard}"
-                entry = {"id": id_, "sentence": f"No explored run misses this goal: {theorem.sentence}", "steps": None}
-                entry |= _show_missed_goal(name, scenario, search.model, violation) if violation else {}
-                entry |= {"prevention": search.model.preventions.get(hazard)}
-                found.details["observable"] = [*cast(list[object], found.details.get("observable", [])), entry]
+                entry = ExploredHazard(id_, f"No explored run misses this goal: {theorem.sentence}")
+                entry.prevention = search.model.preventions.get(hazard)
+                if violation:
+                    _attach_missed_goal(entry, name, scenario, search.model, violation)
+                found.details.observable = [*(found.details.observable or ()), entry]
             elif violation is None:
                 found.properties[id_] = Verdict.HOLDS
             elif found.broken in outcomes:
@@ -412,7 +432,7 @@ def _check_goals(
             else:
                 found.details |= evidence(name, scenario, search.model, violation)
                 if isinstance(mapping, StateMapping):
-                    del found.details["replay"]  # A replay imports no mapping, so it would not find this.
+                    found.details.replay = UNSET  # A replay imports no mapping, so it would not find this.
                 ending = "a fair loop follows" if violation.loop else "no step has to follow"
                 found.violate(id_, f"{theorem.sentence} Violated after {steps_text(len(violation.way))}: {ending}.")
 
@@ -423,32 +443,32 @@ def _find_hazard(mapping: RefinementMap | StateMapping, theorem: str, model: Mod
     return next((each.id for each in model.observable if each.id in refuting), None)
 
 
-def _show_missed_goal(name: str, scenario: Scenario, model: Model, missed: Violation) -> dict[str, Any]:
-    """Return the fields of a hazard for a run that misses a goal."""
+def _attach_missed_goal(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, missed: Violation) -> None:
+    """Mark a hazard as reached by a run that misses a goal."""
     way = [*missed.way, *missed.loop]
     path = _kept(name, f"-{missed.property}", scenario, model, way, missed.refines)
-    shown = {"sentence": f"Kubernetes does not guarantee this: {missed.sentence}", "steps": recorded.sentences(model, way)}
-    return shown | {"run": str(path), "replay": _replay(name, scenario, path)} | _place(model, way)
+    hazard.sentence = f"Kubernetes does not guarantee this: {missed.sentence}"
+    _attach_run(hazard, name, scenario, model, way, path)
 
 
-def _figures(exploration: Search) -> dict[str, object]:
+def _figures(exploration: Search) -> ExplorationDetails:
     statistics = exploration.statistics
     events, labels = exploration.coverage()
     labels = Counter({label: count for label, count in labels.items() if label not in exploration.model.bounds})
-    return {
-        "distinct": statistics.distinct,
-        "generated": statistics.generated,
-        "depth": statistics.depth,
-        "levels": statistics.levels,
-        "outside": statistics.outside,
-        "ends": statistics.ends,
-        "budgets": dict(exploration.model.budgets),
-        "witnessed": exploration.witnessed,
-        "events": dict(events),
-        "labels": dict(labels),
-        "never": _never(events) + _never(labels),
-        "collision_probability": exploration.collision_probability(),
-    }
+    return ExplorationDetails(
+        distinct=statistics.distinct,
+        generated=statistics.generated,
+        depth=statistics.depth,
+        levels=statistics.levels,
+        outside=statistics.outside,
+        ends=statistics.ends,
+        budgets=dict(exploration.model.budgets),
+        witnessed=exploration.witnessed,
+        events=dict(events),
+        labels=dict(labels),
+        never=_never(events) + _never(labels),
+        collision_probability=exploration.collision_probability(),
+    )
 
 
 def _never(counts: Counter[str]) -> list[str]:
@@ -465,7 +485,7 @@ def message_of(model: Model, violation: Violation) -> str:
     return f"{violation.sentence} Violated after {steps_text(len(violation.way))}{conflict}."
 
 
-def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) -> dict[str, object]:
+def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) -> ExplorationDetails:
     """Keep the path as a Run, which the trace checker must reject if a safety property is violated, and accept otherwise."""
     way = [*violation.way, *violation.loop]
     confirm(model, way)
@@ -474,17 +494,16 @@ def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) 
         wanted = Verdict.VIOLATED if violation.is_safety else Verdict.HOLDS
         judged = check_file(str(path), "run", Limits())
         assert judged.verdict is wanted, f"the trace checker says {judged.verdict} of the counterexample {path}: {judged.message}"
-    evidence = [{"file": str(path), "line": None, "what": what} for what in recorded.sentences(model, way)]
-    return {
-        "steps": len(violation.way),
-        **({"loop": len(violation.loop)} if violation.loop else {}),
-        **({"needs_all_steps": True} if violation.needs_all_steps else {}),
-        "counterexample": str(path),
-        "replay": _replay(name, scenario, path),
-        "evidence": evidence,
-        **({"at": place} if (place := _place(model, violation.way)) else {}),
-        **({"prevention": model.preventions[violation.property]} if violation.property in model.preventions else {}),
-    }
+    return ExplorationDetails(
+        steps=len(violation.way),
+        loop=len(violation.loop) or UNSET,
+        needs_all_steps=violation.needs_all_steps or UNSET,
+        counterexample=str(path),
+        replay=_replay(name, scenario, path),
+        evidence=[Evidence(str(path), None, sentence) for sentence in recorded.sentences(model, way)],
+        at=_place(model, violation.way) or UNSET,
+        prevention=model.preventions.get(violation.property, UNSET),
+    )
 
 
 def _kept(name: str, suffix: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> Path:
@@ -495,10 +514,10 @@ def _kept(name: str, suffix: str, scenario: Scenario, model: Model, way: Way, re
     return path
 
 
-def _place(model: Model, way: Way) -> dict[str, object]:
+def _place(model: Model, way: Way) -> LastStep | None:
     """The actor, the number and the line in the Run of the last step, if the model words its steps and each is a line."""
     told = recorded.narrated(model, way) if model.record is None else ()
-    return {"actor": told[-1].actor, "step": len(way), "line": len(way) + 1} if told else {}
+    return LastStep(told[-1].actor, step=len(way), line=len(way) + 1) if told else None
 
 
 def _replay(name: str, scenario: Scenario, path: Path) -> str:

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Result
@@ -63,7 +64,8 @@ class Table:
         own = {each.id for each in load(self.name, settings).model().observable}
         how = replace(self._how, forbids=tuple([each for each in self._how.forbids if each in own]))
         result = explore(self.name, settings, limits, how)
-        return replace(result, subject=subject, details={**cell._asdict(), **result.details})
+        details = ExplorationDetails(workload=cell.workload, fault=cell.fault) | result.details
+        return replace(result, subject=subject, details=details)
 
 
 def _select_cells(settings: Sequence[str]) -> Iterator[Cell]:

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.properties import ENDED_EARLY
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Details, Result, Verdict
 
 
 @dataclass(slots=True)
@@ -18,7 +19,9 @@ class Findings:
     message: str = ""
     properties: dict[str, Verdict] = field(default_factory=dict)
     not_judged: dict[str, str] = field(default_factory=dict)
-    details: dict[str, object] = field(default_factory=lambda: {"complete": False, "counterexample": None, "steps": None})
+    details: ExplorationDetails = field(
+        default_factory=lambda: ExplorationDetails(complete=False, counterexample=None, steps=None)
+    )
 
     def violate(self, id_: str, message: str) -> None:
         """Make the violation of a property the verdict."""
@@ -31,8 +34,6 @@ class Findings:
         """Make the result. Those of the properties `ids` about which nothing was found are not judged."""
         cause = self.message if self.broken is None else f"{self.broken} is violated"
         lacking = dict.fromkeys(ids, f"{ENDED_EARLY}: {cause}") | self.not_judged
-        judged = {
-            "properties": {id_: verdict.value for id_, verdict in self.properties.items()},
-            "not_judged": {id_: why for id_, why in lacking.items() if id_ not in self.properties},
-        }
+        not_judged = {id_: why for id_, why in lacking.items() if id_ not in self.properties}
+        judged = Details(properties=dict(self.properties), not_judged=not_judged)
         return Result(name, "exploration", self.verdict, self.broken, self.message, seconds, self.details | judged)

@@ -11,6 +11,7 @@ from kubeproof.conformance.explore.system import Event, Model, Transition
 from kubeproof.conformance.refinement.judge import Judge, NotAllowed
 from kubeproof.conformance.refinement.maps import Reading, RefinementMap
 from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.details.exploration import RefinementCounts
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.models.logic.formulas import Symbol
@@ -34,14 +35,10 @@ class Refinement:
     actions: Counter[str] = field(default_factory=Counter)
     refused: list[Refused] = field(default_factory=list)
 
-    def details(self) -> dict[str, object]:
+    def details(self) -> RefinementCounts:
         """Details of a result: the numbers of steps checked and rejected, of steps by action, and of rejections by reason."""
-        return {
-            "local_steps": self.judged,
-            "refused": len(self.refused),
-            "actions": dict(self.actions),
-            "refused_by": dict(Counter(each.why.reason for each in self.refused)),
-        }
+        refused_by = Counter(step.why.reason for step in self.refused)
+        return RefinementCounts(self.judged, len(self.refused), dict(self.actions), dict(refused_by))
 
     def described(self, model: Model) -> list[str]:
         """A description of the first rejected step."""

@@ -16,6 +16,8 @@ from typing import NamedTuple
 import msgspec
 
 from kubeproof.conformance.catalogue import SIMULATIONS, simulation_of
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import Different
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import read_blocks
@@ -39,7 +41,7 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     in that Python file. A Run of the user's own program or file cannot be replayed without it.
     """
     begun = time.perf_counter()
-    details: dict[str, object] = {"events": 0, "line": None, "steps": None, "evidence": []}
+    details = ReplayDetails(events=0, line=None, steps=None, evidence=[])
     verdict = Verdict.HOLDS
     broken = None
     message = ""
@@ -52,25 +54,25 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
                 _compare(path, run, _maker(path, run.header, limits, node, own), details)
     except Different as different:
         verdict, broken, message = Verdict.VIOLATED, REPLAY, str(different)
-        details |= {name: getattr(different, name) for name in ("line", "field", "expected", "seen")}
+        details |= ReplayDetails(line=different.line, field=different.field, expected=different.expected, seen=different.seen)
     except InvalidInput as error:
         verdict, message = Verdict.INVALID, shortened(str(error))
-        details["line"] = error.line
+        details.line = error.line
     except LimitReached as limit:
         verdict, message = Verdict.UNKNOWN, str(limit)
     return Result(path, REPLAY, verdict, broken, message, time.perf_counter() - begun, details)
 
 
-def _compare(path: str, run: RunReader[Event], maker: Maker, details: dict[str, object]) -> None:
+def _compare(path: str, run: RunReader[Event], maker: Maker, details: ReplayDetails) -> None:
     """Make the Run again, and note in `details` how far that has come."""
     comparison = Comparison(run)
-    details["steps"] = maker.steps
-    details["evidence"] = [{"file": path, "line": None, "what": sentence} for sentence in maker.sentences]
+    details.steps = maker.steps
+    details.evidence = [Evidence(path, None, sentence) for sentence in maker.sentences]
     try:
         maker.make(comparison)
         comparison.end()
     finally:
-        details["events"] = comparison.events
+        details.events = comparison.events
 
 
 # ---- comparison

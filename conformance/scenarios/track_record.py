@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import cast
+
+from msgspec import UNSET
 
 from kubeproof.conformance.catalogue import known_bugs
 from kubeproof.conformance.nodes.catalogue import not_installed
+from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import similar
+from kubeproof.conformance.run.properties import unchecked
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.scenario import BUGS, OF_NODE, Scenario, bug_named, load, shipped
@@ -81,21 +83,23 @@ def judge_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
     off = explore_scenario(f"{id_} (control)", scenario.control(), limits, how)
     on = explore_scenario(id_, scenario, limits, how)
     verdict, message = _verdict(scenario, off, on)
-    details = {
-        "bug": id_,
-        "reference": reference(scenario),
-        "fault": cause(scenario),
-        "engine": "explore",
-        "off": off.verdict.value,
-        "on": on.verdict.value,
-        "steps": on.details["steps"],
-        "states": on.details["distinct"],
-        "counterexample": on.details["counterexample"],
-        "refused_by": refused_by,
-        "violation": on.message,
-        "story": [each["what"] for each in cast(Sequence[Mapping[str, str]], on.details.get("evidence", ()))],
-        "replay": on.details.get("replay"),
-    }
+    with_bug = on.get_details(ExplorationDetails)
+    details = BugDetails(
+        bug=id_,
+        reference=reference(scenario),
+        fault=cause(scenario),
+        engine="explore",
+        off=off.verdict,
+        on=on.verdict,
+        steps=None if with_bug.steps is UNSET else with_bug.steps,
+        states=with_bug.distinct or 0,
+        counterexample=with_bug.counterexample or None,
+        refused_by=refused_by,
+        violation=on.message,
+        story=[step.what for step in with_bug.evidence or ()],
+        replay=with_bug.replay or None,
+        release=with_bug.release,
+    )
     return Result(id_, "bug", verdict, scenario.property, message, time.perf_counter() - begun, details)
 
 
@@ -110,12 +114,13 @@ def _verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]
             Verdict.VIOLATED,
             f"on: expected a violation of {scenario.property}, got {on.property or on.verdict}: {on.message}",
         )
-    for spec, reason in scenario.bug.refused_by.items() if scenario.bug is not None else ():
-        judged = cast(Mapping[str, Mapping[str, Mapping[str, int]]], on.details.get("refines", {}))
-        if spec not in judged:
-            why = cast(Mapping[str, str], on.details["not_judged"])[spec]
-            return Verdict.UNKNOWN, f"on: not checked by {spec}: {why}"
-        seen = judged[spec]["refused_by"]
+    if scenario.bug is None:
+        return Verdict.HOLDS, ""
+    refines = on.get_details(ExplorationDetails).refines or {}
+    for spec, reason in scenario.bug.refused_by.items():
+        if spec not in refines:
+            return Verdict.UNKNOWN, f"on: not checked by {spec}: {unchecked(on)[spec]}"
+        seen = refines[spec].refused_by
         if reason not in seen:
             return Verdict.VIOLATED, f"on: expected steps rejected by {reason} of {spec}, got {', '.join(seen) or 'none'}"
     return Verdict.HOLDS, ""

@@ -20,10 +20,13 @@ from kubeproof.conformance.nodes.recorded_steps import replay_steps
 from kubeproof.conformance.proofs import work
 from kubeproof.conformance.proofs.prove import load_hints, prove
 from kubeproof.conformance.run.collector import collecting_seldom
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.properties import checked, unchecked
 from kubeproof.conformance.run.unfinished import UnfinishedResults
-from kubeproof.conformance.run.verdict import Result, Verdict
+from kubeproof.conformance.run.verdict import Details, Result, Verdict
 from kubeproof.conformance.scenarios.actions import taken_actions
 from kubeproof.conformance.scenarios.ahead import Ahead
 from kubeproof.conformance.scenarios.explore import How, explore_scenario
@@ -113,12 +116,13 @@ def recorded_runs(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result
 def _recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
     begun = time.perf_counter()
     seen = check_file(str(path), None, limits)
+    details = seen.get_details(CheckDetails)
     facts: dict[str, tuple[object, object]] = {
         "sha256": (row.sha256, sha256(path.read_bytes()).hexdigest()),
-        "events": (row.events, seen.details.get("events")),
+        "events": (row.events, details.events),
         "verdict": (row.verdict, seen.verdict),
         "property": (row.property, seen.property),
-        "line": (row.line, seen.details.get("line")),
+        "line": (row.line, details.line),
     }
     if seen.verdict is Verdict.UNKNOWN:
         return replace(seen, subject=f"traces/{row.file}")
@@ -126,7 +130,8 @@ def _recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
     verdict = Verdict.VIOLATED if wrong else Verdict.HOLDS
     message = "; ".join(wrong) or f"{row.verdict} as recorded" + (f" ({row.property}, line {row.line})" if row.property else "")
     seconds = time.perf_counter() - begun
-    return Result(f"traces/{row.file}", "check", verdict, None, message, seconds, _details(seen, "events"))
+    summary = CheckDetails(events=details.events, properties=details.properties, not_judged=details.not_judged)
+    return Result(f"traces/{row.file}", "check", verdict, None, message, seconds, summary)
 
 
 def recordings(folder: Path) -> list[Path]:
@@ -148,7 +153,7 @@ def real_recordings(folder: Path, limits: Callable[[], Limits], executor: Execut
         failures = [result for result in results if result.verdict is not Verdict.HOLDS]
         message = f"the reference agrees with {len(results)} traces"
         seconds = sum(result.seconds for result in results)
-        details = {"recordings": len(results), **_properties(results)}
+        details = CheckDetails(recordings=len(results)) | _properties(results)
         yield from failures or [Result(str(component), "check", Verdict.HOLDS, None, message, seconds, details)]
 
 
@@ -204,17 +209,21 @@ def _explored_scenario(name: str, limits: Limits) -> Result:
     result = explore_smallest(name, limits)
     if result.verdict is Verdict.UNKNOWN:
         return result
-    verdict = Verdict.HOLDS if result.details["as_expected"] else Verdict.VIOLATED
-    if verdict is Verdict.HOLDS and (run := result.details["counterexample"]) is not None:
-        shutil.rmtree(Path(str(run)).parent)  # the counterexample is expected, so it is not kept
+    details = result.get_details(ExplorationDetails)
+    verdict = Verdict.HOLDS if details.as_expected else Verdict.VIOLATED
+    if verdict is Verdict.HOLDS and details.counterexample:
+        shutil.rmtree(Path(details.counterexample).parent)  # the counterexample is expected, so it is not kept
     message = f"{result.verdict} as expected" if verdict is Verdict.HOLDS else f"expected otherwise: {result.message}"
-    details = _details(result, "distinct", "generated", "refines", "bounds")
-    return Result(result.subject, "exploration", verdict, None, message, result.seconds, details)
-
-
-def _details(result: Result, *figures: str) -> dict[str, object]:
-    """These details of a result, and which properties it has checked."""
-    return {key: result.details[key] for key in (*figures, "properties", "not_judged") if key in result.details}
+    summary = ExplorationDetails(
+        distinct=details.distinct,
+        generated=details.generated,
+        refines=details.refines,
+        bounds=details.bounds,
+        release=details.release,
+        properties=details.properties,
+        not_judged=details.not_judged,
+    )
+    return Result(result.subject, "exploration", verdict, None, message, result.seconds, summary)
 
 
 def simulations(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Iterator[Result]:
@@ -233,7 +242,8 @@ def simulated_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor
         if result.verdict is not Verdict.HOLDS:
             return result
         results.append(result)
-    details = {"seeds": seeds, "events": sum(int(str(result.details["events"])) for result in results), **_properties(results)}
+    events = sum(result.get_details(SimulationDetails).events or 0 for result in results)
+    details = SimulationDetails(seeds=seeds, events=events) | _properties(results)
     return Result("raft, varied", "simulation", Verdict.HOLDS, None, "", time.perf_counter() - begun, details)
 
 
@@ -244,8 +254,8 @@ def simulated_system(name: str, limits: Limits) -> Result:
     return replace(result, subject=name)
 
 
-def _properties(results: Sequence[Result]) -> dict[str, object]:
+def _properties(results: Sequence[Result]) -> Details:
     """The details that say which properties any of these results has checked, and which none has."""
     properties = {name: verdict for result in results for name, verdict in checked(result).items()}
     not_judged = {name: why for result in results for name, why in unchecked(result).items() if name not in properties}
-    return {"properties": properties, "not_judged": not_judged}
+    return Details(properties=properties, not_judged=not_judged)

@@ -7,6 +7,7 @@ import time
 import msgspec
 
 from kubeproof.conformance.explore.walks import LENGTH, Walker
+from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.scenarios import coverage
@@ -27,7 +28,8 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
         wrong = walker.walk(walks)
         if wrong is not None:
             violation = Violation(wrong.property.id, wrong.property.sentence, wrong.way, [], is_safety=True)
-            found.details |= evidence(name, scenario, model, violation) | {"walks": wrong.walks}
+            found.details |= evidence(name, scenario, model, violation)
+            found.details.walks = wrong.walks
             found.violate(violation.property, message_of(model, violation))
         elif all(each.id in found.not_judged for each in model.always):
             found.message = "nothing could fail: expected a property that applies in always, as walks check no others"
@@ -35,6 +37,6 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
             found.message = "no walk takes a step: expected an event that is enabled within the bounds"
     except LimitReached as limit:
         found.message = str(limit)
-    found.details["bounds"] = coverage.bounds(scenario, model, walker.dropped)
-    found.details |= {"walked": walker.taken, "local_steps": walker.local_steps, "seed": seed}
+    found.details.bounds = coverage.bounds(scenario, model, walker.dropped)
+    found.details |= ExplorationDetails(walked=walker.taken, local_steps=walker.local_steps, seed=seed)
     return found.result(name, [*coverage.property_ids(model), *scenario.refines], time.perf_counter() - begun)

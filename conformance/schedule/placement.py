@@ -12,6 +12,13 @@ from contextlib import redirect_stdout
 from dataclasses import replace
 from functools import partial
 
+from kubeproof.conformance.run.details.placement import (
+    NodeRejection,
+    PlacedPod,
+    PlacementDetails,
+    Preemption,
+    PreemptionCandidate,
+)
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import similar
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -96,16 +103,13 @@ def place(
     verdict, texts, shown = _judged(installed, workloads)
     omissions = _omissions(installed, [*cluster, *manifest], decoder)
     message = " ".join([texts[0], *[f"({each})" for each in (*texts[1:], *omissions)]])
-    pods = [
-        {"workload": str(each.workload), "pod": _name(each), "node": each.decision.node or None}
-        for each in installed.attempts.values()
+    details = _explain_decision(shown) if shown else PlacementDetails()
+    details.pods = [
+        PlacedPod(str(each.workload), _name(each), each.decision.node or None) for each in installed.attempts.values()
     ]
-    fields = (details(shown.decision) | {"pod": _name(shown)} if shown else {"node": None}) | {
-        "pods": pods,
-        "ignored": dict(decoder.ignored),
-    }
+    details.ignored = dict(decoder.ignored)
     broken = SCHEDULABLE if verdict is Verdict.VIOLATED else None
-    return Result(wanted, KIND, verdict, broken, message, time.perf_counter() - begun, fields)
+    return Result(wanted, KIND, verdict, broken, message, time.perf_counter() - begun, details)
 
 
 # ---- what is placed
@@ -236,34 +240,35 @@ def _omissions(installed: Installed, objects: Sequence[Found], decoder: Decoder)
     yield from [*decoder.remarks.values()][:NAMED_MAX]
 
 
-def details(decision: Decision) -> dict[str, object]:
-    """The decision as JSON, with the names of recorded decisions."""
+def _explain_decision(attempt: Attempt) -> PlacementDetails:
+    """Return the fields of a result that explain the decision about one pod."""
+    decision = attempt.decision
     scores = {
         node.name: {plugin: each[place] for plugin, each in decision.scores.items()} | {"total": decision.totals[place]}
         for place, node in enumerate(decision.feasible)
         if decision.scores
     }
-    return {
-        "pod": "/".join(decision.state.pod.key),
-        "node": decision.node or None,
-        "best": [*decision.best],
-        "refused": {name: _refusal(status) for name, status in decision.rejected.items()},
-        "scores": scores,
-        "preemption": _preemption(decision),
-    }
+    return PlacementDetails(
+        pod=_name(attempt),
+        node=decision.node or None,
+        best=[*decision.best],
+        refused={name: _refusal(status) for name, status in decision.rejected.items()},
+        scores=scores,
+        preemption=_preemption(decision),
+    )
 
 
-def _refusal(status: Status) -> dict[str, object]:
-    return {"by": status.plugin or None, "code": status.code.value, "reasons": [*status.reasons]}
+def _refusal(status: Status) -> NodeRejection:
+    return NodeRejection(status.plugin or None, status.code.value, [*status.reasons])
 
 
-def _preemption(decision: Decision) -> dict[str, object] | None:
+def _preemption(decision: Decision) -> Preemption | None:
     """The chosen node, and all on which evicting pods helps; None if the pod fits or nothing helps."""
     result = decision.post_filter
     if result is None or result.chosen is None:
         return None
     candidates = [
-        {"node": each.node, "victims": ["/".join(victim.key) for victim in each.victims], "pdbViolations": each.violations}
+        PreemptionCandidate(each.node, ["/".join(victim.key) for victim in each.victims], each.violations)
         for each in result.candidates
     ]
-    return {"node": result.chosen.node, "best": [*result.best], "candidates": candidates}
+    return Preemption(result.chosen.node, [*result.best], candidates)

@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import groupby
-from typing import Any
+
+from msgspec import UNSET
+
+from kubeproof.conformance.run.details.placement import PlacementDetails
 
 ALIKE_MAX = 20
 """More nodes with the same reason share a row."""
 WORD = re.compile(r"[A-Z]?[a-z]+")
 
 
-def table(details: Mapping[str, Any]) -> list[str]:
+def table(details: PlacementDetails) -> list[str]:
     """The lines of the table. Plugins that give 0 to all nodes have no column."""
-    scores: Mapping[str, Mapping[str, int]] = details["scores"]
+    scores = details.scores
+    if scores is UNSET:  # No pod has reached the scheduler.
+        return []
     names = dict.fromkeys(name for each in scores.values() for name, score in each.items() if score)
     columns = sorted(names, key=lambda name: name != "total")
     heads = [WORD.findall(name) for name in ("node", *columns, "verdict")]
@@ -34,13 +39,13 @@ def _aligned(row: Sequence[str], widths: Sequence[int]) -> str:
     return "  ".join([row[0].ljust(widths[0]), *scores, row[-1]]).rstrip()
 
 
-def _verdicts(details: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+def _verdicts(details: PlacementDetails) -> Iterator[tuple[str, str]]:
     """Each node and what is decided about it: those that fit, then those on which evictions help, then the others."""
-    scores = details["scores"]
-    for node in sorted(scores, key=lambda name: -scores[name]["total"]) or filter(None, [details["node"]]):
-        yield node, "best" if node in details["best"] else "fits"
-    candidates = {each["node"]: each["victims"] for each in (details["preemption"] or {"candidates": ()})["candidates"]}
-    reasons = {node: f"{each['by'] or 'other nodes'}: {', '.join(each['reasons'])}" for node, each in details["refused"].items()}
+    scores = details.scores or {}
+    for node in sorted(scores, key=lambda name: -scores[name]["total"]) or filter(None, [details.node]):
+        yield node, "best" if node in (details.best or ()) else "fits"
+    candidates = {each.node: each.victims for each in details.preemption.candidates} if details.preemption else {}
+    reasons = {node: f"{each.by or 'other nodes'}: {', '.join(each.reasons)}" for node, each in (details.refused or {}).items()}
     for node, victims in candidates.items():
         yield node, f"{reasons[node]}; fits without {', '.join(victims)}"
     others = sorted([node for node in reasons if node not in candidates], key=reasons.__getitem__)

@@ -13,6 +13,8 @@ from kubeproof.conformance.conform.real.waiting import Inconclusive, Refuted
 from kubeproof.conformance.record.etcd.client import Failed
 from kubeproof.conformance.record.etcd.server import EtcdFailed
 from kubeproof.conformance.record.interruption import uninterrupted
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
@@ -37,27 +39,28 @@ class RealCluster:
     def replay(self, path: str, limits: Limits) -> Result:
         """Return `violated` if a counterexample recurs, `holds` if it is refuted, and else `unknown`. Raises InvalidInput."""
         begun = time.perf_counter()
-        details: dict[str, object] = {"version": None, "attempts": 0, "steps": None, "evidence": []}
+        details = ReplayDetails(version=None, attempts=0, steps=None, evidence=[])
         violated = None
         try:
             counterexample = read_counterexample(path, limits)
-            details["steps"] = len(counterexample.steps)
-            details["evidence"] = [
-                {"file": path, "line": None, "what": f"{number}. {step.sentence}"}
-                for number, step in enumerate(counterexample.steps, 1)
+            details.steps = len(counterexample.steps)
+            details.evidence = [
+                Evidence(path, None, f"{number}. {step.sentence}") for number, step in enumerate(counterexample.steps, 1)
             ]
             finding = self._confirm(counterexample, limits, details)
             violated = counterexample.violated
-            verdict, message = Verdict.VIOLATED, f"confirmed on Kubernetes {details['version']}: {finding}"
+            verdict = Verdict.VIOLATED
+            message = f"confirmed on Kubernetes {details.version}: {finding}"
         except Refuted as refutation:
-            verdict, message = Verdict.HOLDS, f"refuted on Kubernetes {details['version']}: {refutation}"
+            verdict = Verdict.HOLDS
+            message = f"refuted on Kubernetes {details.version}: {refutation}"
         except (Inconclusive, LimitReached) as problem:
             verdict = Verdict.UNKNOWN
             message = f"neither confirmed nor refuted: {problem}"
         result = Result(path, REPLAY, verdict, violated, shortened(message), time.perf_counter() - begun, details)
         return about(result, violated or REPLAY)
 
-    def _confirm(self, counterexample: Counterexample, limits: Limits, details: dict[str, object]) -> str:
+    def _confirm(self, counterexample: Counterexample, limits: Limits, details: ReplayDetails) -> str:
         """Return how the property is violated in the real cluster, and note the attempts in `details`."""
         require_executables()
         if counterexample.violated not in CHECKS:
@@ -66,10 +69,10 @@ class RealCluster:
             raise Inconclusive(obstacle)
         reason = ""
         for attempt in range(1, ATTEMPTS_MAX + 1):
-            details["attempts"] = attempt
+            details.attempts = attempt
             try:
                 plane = self._get_plane(counterexample.members, limits)
-                details["version"] = plane.client.require("GET", "/version")["gitVersion"]
+                details.version = plane.client.require("GET", "/version")["gitVersion"]
                 return _attempt(plane, counterexample, limits)
             except LimitReached as limit:
                 self.close()

@@ -14,6 +14,7 @@ from kubeproof.conformance.conform.store.probe import COMPACTED, Ignored, Probe,
 from kubeproof.conformance.record.etcd.client import DEADLINE_EXCEEDED, PERMISSION_DENIED, UNAUTHENTICATED, Client, Failed
 from kubeproof.conformance.record.etcd.endpoint import NotReachable, Security, connect
 from kubeproof.conformance.record.etcd.shared import PREFIX
+from kubeproof.conformance.run.details.store import IgnoredDifference, StoreDetails, StoreNeed
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import Result, Verdict, shortened
 
@@ -68,7 +69,7 @@ def check_store(url: str, options: Options, limits: Limits, announce: Callable[[
     verdict, violated, message = _summarize(rows)
     if leftover:
         message += f"; keys may be left under {prefix}: {leftover}"
-    details = {"version": version, "prefix": prefix, **_describe(rows)}
+    details = _describe(version, prefix, rows)
     return Result(url, KIND, verdict, violated, message, time.monotonic() - started, details)
 
 
@@ -141,21 +142,16 @@ def _summarize(rows: Sequence[Row]) -> tuple[Verdict, str | None, str]:
     return Verdict.HOLDS, None, "the store meets each checked need of Kubernetes"
 
 
-def _describe(rows: Sequence[Row]) -> dict[str, object]:
+def _describe(version: str | None, prefix: str, rows: Sequence[Row]) -> StoreDetails:
     needed = [row for row in rows if row.need not in EXTRAS]
-    return {
-        "properties": {row.need.id: str(row.verdict) for row in needed if row.verdict != IGNORED},
-        "not_judged": {row.need.id: row.message for row in needed if row.verdict in (Verdict.UNKNOWN, IGNORED)},
-        "differences": [{"id": row.need.id, "message": row.message} for row in rows if row.verdict == IGNORED],
-        "needs": [
-            {
-                "id": need.id,
-                "verdict": str(verdict),
-                "message": message,
-                "required": need not in EXTRAS,
-                "reason": need.reason,
-                "source": need.source,
-            }
+    return StoreDetails(
+        version=version,
+        prefix=prefix,
+        properties={row.need.id: Verdict(row.verdict) for row in needed if row.verdict != IGNORED},
+        not_judged={row.need.id: row.message for row in needed if row.verdict in (Verdict.UNKNOWN, IGNORED)},
+        differences=[IgnoredDifference(row.need.id, row.message) for row in rows if row.verdict == IGNORED],
+        needs=[
+            StoreNeed(need.id, str(verdict), message, required=need not in EXTRAS, reason=need.reason, source=need.source)
             for need, verdict, message in rows
         ],
-    }
+    )

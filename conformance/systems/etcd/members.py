@@ -14,7 +14,8 @@ from typing import Any, NamedTuple
 import msgspec
 from msgspec import Struct, field
 
-from kubeproof.conformance.run.format import Evidence, Judged, Violation
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.format import Judged, Violation
 from kubeproof.conformance.run.ndjson import explained
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from kubeproof.conformance.histories.judged import LINEARIZABLE, judged
 from kubeproof.conformance.histories.known import MODELS
 from kubeproof.conformance.histories.model import Model
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import Judged
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import read_blocks
@@ -40,7 +41,7 @@ def judge_entries(path: str, entries: Iterable[Entry], model: Model | None, limi
     if model is not MODELS["transactions"] or not result.properties:
         return result
     remark = "; ".join(filter(None, (result.remark, ISOLATION)))
-    return result._replace(remark=remark, details={**result.details, "isolation": "strict-serializable"})
+    return result._replace(remark=remark, details=result.details | CheckDetails(isolation="strict-serializable"))
 
 
 def judge_store(folder: Path, model: Model | None, limits: Limits) -> Judged:

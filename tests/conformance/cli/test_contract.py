@@ -292,10 +292,11 @@ def test_junit_of_a_wrong_call_leaves_the_old_file(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "text", ["\x00\x07\x1b[31m", "]]><x a='\"'>&amp;", "\ud800\ufffe\uffff\x85\u2028", "é\n\t<", "\U0001f600"]
 )
-def test_junit_escapes_what_means_no_good(text: str) -> None:
+@pytest.mark.parametrize(("kind", "field"), [("interaction", "diff"), ("simulation", "run")])
+def test_junit_escapes_what_means_no_good(text: str, kind: str, field: str) -> None:
     file = BytesIO()
     evidence = [{"file": text, "line": 1, "what": text}]
-    result = Result(text, "check", Verdict.VIOLATED, text, text, details={"evidence": evidence, "diff": text, "run": text})
+    result = Result(text, kind, Verdict.VIOLATED, text, text, details={"evidence": evidence, field: text})
     Report(as_json=True, files=((write_junit, file),)).end([result])
     case = ElementTree.fromstring(file.getvalue())[0]
     assert case.get("name") == printable(text)

@@ -28,5 +28,5 @@ def test_a_subject_that_is_no_file_is_shown_at_the_configuration(kind, subject):
 
 def test_a_counterexample_outside_of_the_repository_is_shown_at_the_configuration(tmp_path):
     (tmp_path / "run.ndjson").write_text("")
-    details = {"counterexample": str(tmp_path / "run.ndjson"), "at": {"line": 7}}
+    details = {"counterexample": str(tmp_path / "run.ndjson"), "at": {"actor": "a", "step": 6, "line": 7}}
     assert place_of(Result("raft-crash", "exploration", Verdict.VIOLATED, details=details)) == ("kubeproof.toml", 1)

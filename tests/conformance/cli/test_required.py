@@ -136,7 +136,10 @@ def test_verify_names_a_node_without_scenarios(tmp_path: Path) -> None:
 def test_files_for_ci_have_the_counts(tmp_path: Path, lacking: str) -> None:
     files = "--junit", "a.xml", "--sarif", "a.sarif", "--report", "a.html"
     _, found = results("check", TRACE, "watch.ndjson", "--require", lacking, *files, folder=tmp_path)
-    counts = [counted(Result("", "", Verdict.HOLDS, details=each)) for each in found]
+    counts = [
+        counted(Result("", "", Verdict.HOLDS, details={name: each[name] for name in ("properties", "not_judged")}))
+        for each in found
+    ]
     cases = ElementTree.parse(tmp_path / "a.xml").findall("testcase")
     assert [count in (case[0].text or "") for count, case in zip(counts, cases, strict=True)] == [True, True]
     assert all(count in (tmp_path / "a.html").read_text() for count in counts)

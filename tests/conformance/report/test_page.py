@@ -85,7 +85,7 @@ def test_text_stays_text(browser: object, tmp_path: Path) -> None:
         "evidence": [{"file": HOSTILE, "line": 2, "what": HOSTILE}],
         "properties": {HOSTILE: "holds"},
     }
-    checked = Result(HOSTILE, "check", Verdict.VIOLATED, HOSTILE, HOSTILE, details=details)
+    checked = Result(HOSTILE, "simulation", Verdict.VIOLATED, HOSTILE, HOSTILE, details=details)
     proof = Result(HOSTILE, "proof", Verdict.VIOLATED, HOSTILE, HOSTILE, details={"spec": HOSTILE, "picture": [HOSTILE]})
     page, errors = opened(browser, write(tmp_path / "page.html", checked, proof))
     assert HOSTILE in page.inner_text("h2 >> nth=0")
@@ -111,7 +111,7 @@ def test_long_names_make_no_page_wider(browser: object, tmp_path: Path, scheme: 
 
 
 def test_the_operation_that_fits_nowhere_is_in_sight(browser: object, tmp_path: Path) -> None:
-    core = [{"process": time, "operation": f"write({time})", "call": time, "end": time, "line": time} for time in range(40)]
+    core = [{"process": str(time), "operation": f"write({time})", "call": time, "end": time, "line": time} for time in range(40)]
     result = Result("history", "check", Verdict.VIOLATED, "linearizable", details={"core": core, "line": 39})
     page, errors = opened(browser, write(tmp_path / "page.html", result), width=380)
     wrong = page.locator(".operations .wrong").bounding_box()
@@ -139,7 +139,7 @@ def test_ten_thousand_events_stay_usable(browser: object, tmp_path: Path) -> Non
 
 
 def test_violations_come_first_and_mutants_are_expected_to_have_them(tmp_path: Path) -> None:
-    mutant = Result("raft m", "mutant", Verdict.VIOLATED, details={"spec": "raft", "expected": "violated"})
+    mutant = Result("raft m", "mutant", Verdict.VIOLATED, details={"spec": "raft", "mutant": "m", "expected": "violated"})
     results = Result("good", "check", Verdict.HOLDS), Result("bad", "check", Verdict.VIOLATED), mutant
     text = write(tmp_path / "page.html", *results).read_text()
     assert text.index("bad</h2>") < text.index("good</h2>")
@@ -213,8 +213,8 @@ def test_the_texts_of_an_incident_stay_text(browser: object, tmp_path: Path) -> 
     pod = {"workload": HOSTILE, "node": HOSTILE, "phase": "ready", "revision": 0, "message": HOSTILE}
     step = {"sentence": HOSTILE, "nodes": {HOSTILE: {"zone": HOSTILE, "phase": "ready"}}, "pods": {HOSTILE: pod}}
     suggestion = dict.fromkeys(("what", "drawback", "patch"), HOSTILE) | {"explored_with": [HOSTILE]}
-    origin = dict.fromkeys(("what", "file", "line", "source"), HOSTILE)
-    incident = dict.fromkeys(("property", "message", "counterexample"), HOSTILE)
+    origin = dict.fromkeys(("what", "file", "source"), HOSTILE) | {"line": 1}
+    incident = dict.fromkeys(("property", "message", "object", "file", "counterexample"), HOSTILE) | {"line": 1, "evidence": []}
     incident |= {"places": [origin], "start": step, "steps": [step], "ending": [HOSTILE], "suggestions": [suggestion]}
     details = {"event": HOSTILE, "violations": [incident], "notes": [HOSTILE]}
     page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "manifests", Verdict.VIOLATED, details=details)))
@@ -245,7 +245,7 @@ def test_an_incident_on_a_time_axis(browser: object, tmp_path: Path, scheme: str
 def test_the_header_names_the_hazards(browser: object, tmp_path: Path) -> None:
     run = recorded(tmp_path / "run", Event(action="step", actor="a", args={"sentence": "a is paused", "sends": []}))
     reached = {"id": "two_leaders", "sentence": "", "steps": ["a is paused"], "prevention": "", "replay": "", "run": str(run)}
-    details = {"observable": [reached, {"id": "more_pods", "steps": None}]}
+    details = {"observable": [reached, {"id": "more_pods", "sentence": "", "steps": None}]}
     page, errors = opened(browser, write(tmp_path / "page.html", Result("a", "exploration", Verdict.HOLDS, details=details)))
     assert " ".join(page.inner_text("header p").split()) == "1 holds with hazards reachable: two_leaders"
     assert page.locator("header .holds, h2 .holds").count() == 0
@@ -291,7 +291,7 @@ def test_the_legend_has_only_what_is_drawn(tmp_path: Path) -> None:
 def test_the_table_of_tests_makes_no_page_wider(browser: object, tmp_path: Path) -> None:
     details = {name: [] for name in ("groups", "gaps", "denied", "accepted", "not_reached", "masks", "notes", "hazards")}
     row = dict.fromkeys(("tests", "hold", "hazards", "failed", "compared", "agree"), 1) | {"fault": "stale-restart"}
-    result = Result("plan", "conform", Verdict.HOLDS, details={**details, "covered": "", "table": [row]})
+    result = Result("plan", "conform", Verdict.HOLDS, details={**details, "component": "scheduler", "table": [row]})
     page, errors = opened(browser, write(tmp_path / "page.html", result), width=380)
     assert "stale-restart" in page.inner_text(".tests")
     assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")

@@ -23,14 +23,14 @@ def judge(name: str, _limits: Limits) -> Result:
         raise ValueError(name)
     if name == "killed":
         os.kill(os.getpid(), signal.SIGKILL)
-    return Result(name, "planted", Verdict.HOLDS, details={"process": os.getpid()})
+    return Result(name, "planted", Verdict.HOLDS, message=str(os.getpid()))
 
 
 def test_each_subject_has_its_own_result() -> None:
     judged = Ahead("planted", judge, NAMES, Limits, processes(2))
     first = judged("slow")
     assert (first.subject, first.verdict) == ("slow", Verdict.HOLDS)
-    assert first.details["process"] != os.getpid()
+    assert first.message != str(os.getpid())
     with pytest.raises(ValueError, match="wrong"):
         judged("wrong")
     lost = judged("killed")
@@ -40,4 +40,4 @@ def test_each_subject_has_its_own_result() -> None:
 
 
 def test_one_processor_needs_no_workers() -> None:
-    assert Ahead("planted", judge, ["quick", "last"], Limits, processes(1))("quick").details["process"] == os.getpid()
+    assert Ahead("planted", judge, ["quick", "last"], Limits, processes(1))("quick").message == str(os.getpid())

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import chain, islice
 
-from kubeproof.conformance.run.format import Evidence, Judged, Violation
+from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.format import Judged, Violation
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
 from kubeproof.conformance.systems.etcd.histories import linearizable
@@ -66,13 +68,11 @@ def judged(
         properties = {}
         not_judged = {LINEARIZABLE: lacking[LINEARIZABLE]}
     violations = []
-    details = {}
+    details = CheckDetails()
     if found.conflict is not None and explanation is not None:
         violations.append(_conflict(recording, found.conflict, explanation.core))
-        details = {
-            "core": [_shown(recording, each) for each in explanation.core],
-            "legal_prefix": [described(each) for each in explanation.prefix[-MOST_OF_PREFIX:]],
-        }
+        details.core = [_shown(recording, each) for each in explanation.core]
+        details.legal_prefix = [described(each) for each in explanation.prefix[-MOST_OF_PREFIX:]]
     for name in (each for each in SUBJECTS if each != LINEARIZABLE):
         limits.check()
         checked = PROMISES[name](recording, known) if name in PROMISES and name not in skipped else ()
@@ -110,8 +110,8 @@ def _conflict(recording: Recording, conflict: Conflict, core: Sequence[Operation
     return Violation(LINEARIZABLE, shortened(f"{described(conflict.operation)}: {conflict}"), evidence)
 
 
-def _shown(recording: Recording, operation: Operation) -> dict[str, object]:
+def _shown(recording: Recording, operation: Operation) -> ClientOperation:
     """An operation with its time, for results."""
     text = shortened(described(operation))
     line = recording.place(operation)[1]
-    return {"process": str(operation.client), "operation": text, "call": operation.call, "end": operation.end, "line": line}
+    return ClientOperation(str(operation.client), text, operation.call, operation.end, line)

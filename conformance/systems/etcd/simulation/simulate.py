@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
-from typing import Any
 
 from kubeproof.conformance.run.collector import without_collector
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.run import LineSink
@@ -74,7 +74,7 @@ def simulate(
 ) -> Result:
     """Simulate a cluster and check it. The Run is written to `out`; a violation is always kept. Raises InvalidInput."""
     plan = plan_of(nodes, seed, faults, bug)
-    return simulated("etcd", plan._asdict(), partial(run_into, plan), out, limits)
+    return simulated("etcd", SimulationDetails(**plan._asdict()), partial(run_into, plan), out, limits)
 
 
 def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object] | None:
@@ -138,7 +138,9 @@ class _Simulation:
     def _violated(self, violations: list[Problem], held: Collection[str] = (), lacking: Mapping[str, str] = {}) -> Outcome:
         """The first violation. The details name all properties that are violated."""
         names = [*dict.fromkeys(name for name, _ in violations)]
-        return Outcome(Verdict.VIOLATED, *violations[0], self._details() | {"violated": names} | judged_as(held, names, lacking))
+        details = self._details() | judged_as(held, names, lacking)
+        details.violated = names
+        return Outcome(Verdict.VIOLATED, *violations[0], details)
 
     def _work(self) -> list[Watcher]:
         """Let clients work while faults happen, then let everything come to rest."""
@@ -168,8 +170,8 @@ class _Simulation:
             self._world.run(self._world.now_ms + 1000)
             self._limits.check()
 
-    def _details(self) -> dict[str, Any]:
-        return {"simulated_s": self._world.now_ms // 1000, "environment": self._faults.happened}
+    def _details(self) -> SimulationDetails:
+        return SimulationDetails(simulated_s=self._world.now_ms // 1000, environment=self._faults.happened)
 
 
 def _lasts(fault: str) -> tuple[int, int]:

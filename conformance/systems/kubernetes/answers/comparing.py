@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Iterable
+from typing import NamedTuple
 
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.format import Named, Rejected
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import shown
@@ -21,12 +23,11 @@ class Mismatch(Rejected):
     """A recorded value that differs from that of the reference. `where` leads people to it, and `place` does so in JSON."""
 
     def __init__(
-        self, same: Agreement, line: int, where: Iterable[str], place: Mapping[str, object], expected: object, seen: object
+        self, same: Agreement, line: int, where: Iterable[str], place: CheckDetails, expected: object, seen: object
     ) -> None:
-        values = {"expected": shortened(shown(expected)), "seen": shortened(shown(seen))}
         self._line = line
-        self._facts = {"line": line, **place, **values}
-        self._what = f"{': '.join(filter(None, where))}: expected {values['expected']}, got {values['seen']}"
+        self._facts = place | CheckDetails(line=line, expected=shortened(shown(expected)), seen=shortened(shown(seen)))
+        self._what = f"{': '.join(filter(None, where))}: expected {self._facts.expected}, got {self._facts.seen}"
         super().__init__(same.id, self._what)
 
     @property
@@ -34,9 +35,9 @@ class Mismatch(Rejected):
         """One sentence for people."""
         return f"line {self._line}: {self._what}"
 
-    def details(self, path: str) -> dict[str, Any]:
+    def details(self, path: str) -> CheckDetails:
         """For the details of a result."""
-        return self._facts | {"evidence": [{"file": path, "line": self._line, "what": self._what}]}
+        return self._facts | CheckDetails(evidence=[Evidence(path, self._line, self._what)])
 
 
 class ComparingChecker:

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.run.format import Evidence, Judged, Violation
+from kubeproof.conformance.run.details.check import CheckDetails, LeaseHolder
+from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, PropertyViolation
+from kubeproof.conformance.run.format import Judged, Violation
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.logs.advice import advice_on
 from kubeproof.conformance.systems.kubernetes.logs.facts.clocks import CLOCKS_DIFFER_S, time_text
@@ -38,9 +40,7 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
         leases.draw_tenures(same, timeline, files.place)
     for unfenced in judge.shared.unfenced.values() if judge.findings.found[ONE_LEADER] else ():
         leases.draw_unfenced(unfenced, tenures[unfenced.lease], timeline, files.place)
-    leaders = [
-        {"lease": each.lease, "holder": each.holder or None, "from": time_text(each.first.time)} for each in judge.shared.tenures
-    ]
+    leaders = [LeaseHolder(each.lease, each.holder or None, time_text(each.first.time)) for each in judge.shared.tenures]
     controllers = judge.controllers
     audited = judge.context.audited
     with_bodies = audited.with_bodies - audited.without_bodies
@@ -51,22 +51,22 @@ def judged(judge: Judge, files: Sources, components: ComponentLogs) -> Judged:
     rules |= rules_for_controllers([rule for rule in unchecked if may_omit or controllers.has_skipped(rule)], with_bodies)
     is_assumed = any(rule.id in found.properties for rule in controllers.rules)
     hazards = [
-        {
-            "property": id_,
-            "message": f"{sentence}. Kubernetes allows this: a former leader is still active",
-            "evidence": [Evidence(*files.place(place), "this write")._asdict()],
-        }
+        PropertyViolation(
+            id_,
+            f"{sentence}. Kubernetes allows this: a former leader is still active",
+            [Evidence(*files.place(place), "this write")],
+        )
         for id_, sentence, place in controllers.hazards
     ]
     return found._replace(
         violations=[each._replace(advice=advice_on(each.property)) for each in found.violations],
-        details={
-            "leaders": leaders,
-            "incident": timeline.as_json(),
-            "audit_rules": rules,
-            "former_leaders": hazards,
-            "cache_lag_s": controllers.lag_s if is_assumed else None,
-        },
+        details=CheckDetails(
+            leaders=leaders,
+            incident=timeline.build_incident(),
+            audit_rules=rules,
+            former_leaders=hazards,
+            cache_lag_s=controllers.lag_s if is_assumed else None,
+        ),
     )
 
 
@@ -134,5 +134,5 @@ def _violation(property_: Property, finding: Finding, files: Sources) -> Violati
     """The line that completes the violation comes first, then those that explain it."""
     *earlier, last = [Evidence(*files.place(place), what) for place, what in finding.evidence]
     reason = finding.reason if files.are_several else f"line {last.line}: {finding.reason}"
-    guard = dict(zip(("spec", "action", "guard"), property_.guard, strict=True)) if property_.guard else {}
+    guard = FailedGuard(*property_.guard) if property_.guard else None
     return Violation(property_.id, reason, [last, *earlier], guard)

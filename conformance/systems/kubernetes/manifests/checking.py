@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from copy import copy
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -11,6 +12,7 @@ from typing import Any
 
 import msgspec
 
+from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import unknown_value
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
@@ -262,8 +264,11 @@ def _name_some(names: Sequence[str]) -> str:
 
 
 def _note_omitted(result: Result, text: str) -> Result:
-    known = result.details.get("not_modelled")
-    return replace(result, details={**result.details, "not_modelled": [*known, text]}) if isinstance(known, list) else result
+    if not isinstance(result.details, ManifestsDetails):
+        return result
+    details = copy(result.details)
+    details.not_modelled = [*details.not_modelled, text]
+    return replace(result, details=details)
 
 
 def _require_known(acceptance: Acceptance, properties: Collection[str]) -> None:

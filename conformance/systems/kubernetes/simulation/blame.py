@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from math import inf
-from typing import Any
 
 import msgspec
 
+from kubeproof.conformance.run.details.simulation import SimulatedEvent
 from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.simulation.narration import METHODS, actor_of, sentence_of
 
@@ -41,7 +41,8 @@ def last_line(lines: list[bytes], blame: Blame) -> int | None:
     return next((number for number in range(len(lines), 1, -1) if blame(_decode(lines[number - 1]))), None)
 
 
-def details_of(lines: list[bytes], number: int) -> dict[str, Any]:
-    """Return the actor, the time, the line and the sentence of an event."""
+def describe_event(lines: list[bytes], number: int) -> tuple[SimulatedEvent, str]:
+    """Return the actor and the time of the event in a line, and a sentence that says when and what happened."""
     event = _decode(lines[number - 1])
-    return {"actor": actor_of(event), "time_ms": event.time_ms, "line": number, "sentence": sentence_of(event)}
+    sentence = f"line {number}, at {(event.time_ms or 0) / 1000:.3f} s: {sentence_of(event)}"
+    return SimulatedEvent(actor_of(event), event.time_ms, number), sentence

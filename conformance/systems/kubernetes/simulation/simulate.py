@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from math import inf
-from typing import Any
 
 from kubeproof.conformance.run.collector import without_collector
-from kubeproof.conformance.run.format import Evidence
+from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.run import LineSink
@@ -67,7 +67,7 @@ def simulate(
 ) -> Result:
     """Simulate a cluster and check it. The Run is written to `out`; a violation is always kept. Raises InvalidInput."""
     plan = plan_of(masters, nodes, seed, faults, topology, bug, workload)
-    return simulated("cluster", plan._asdict(), partial(run_into, plan), out, limits)
+    return simulated("cluster", SimulationDetails(**plan._asdict()), partial(run_into, plan), out, limits)
 
 
 def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object] | None:
@@ -141,21 +141,21 @@ class _Simulation:
             return self._violated(violations[0], details, judged.violations[0].evidence if judged.violations else ())
         return Outcome(Verdict.UNKNOWN, None, judged.remark, details) if unknown else Outcome(Verdict.HOLDS, None, "", details)
 
-    def _violated(self, broken: Broken, details: dict[str, Any], shown: Sequence[Evidence] = ()) -> Outcome:
+    def _violated(self, broken: Broken, details: SimulationDetails, shown: Sequence[Evidence] = ()) -> Outcome:
         """Return a violation with its actor, time and line. The checker's evidence begins with the line that completes it."""
         lines = self._recording.lines()
         line = shown[0].line if shown else broken.line
         if broken.actor:
             line = blame.last_line(lines, blame.by(broken.actor, self._asked.get(broken.actor, inf)))
         line = line or blame.last_line(lines, blame.named_in(str(broken))) or len(lines)
-        at = blame.details_of(lines, line)
+        at, sentence = blame.describe_event(lines, line)
         evidence = [(each.line, each.what) for each in shown[1:]]
-        evidence.append((None, f"line {line}, at {at['time_ms'] / 1000:.3f} s: {at.pop('sentence')}"))
+        evidence.append((None, sentence))
 
-        def of_run(run: str | None) -> dict[str, object]:
-            return {"evidence": [{"file": run, "line": number, "what": what} for number, what in evidence]}
+        def of_run(run: str | None) -> RejectionDetails:
+            return RejectionDetails(evidence=[Evidence(run, number, what) for number, what in evidence])
 
-        return Outcome(Verdict.VIOLATED, broken.property, str(broken), details | {"line": line, "at": at}, of_run)
+        return Outcome(Verdict.VIOLATED, broken.property, str(broken), details | SimulationDetails(line=line, at=at), of_run)
 
     def _judge_answer(self, call: Call, response: Response) -> None:
         for broken in self._safety.violations.values():
@@ -209,10 +209,10 @@ class _Simulation:
                     self._world.run(self._world.now_ms + RESPONSE_MS)
                     raise broken
 
-    def _details(self) -> dict[str, Any]:
-        return {
-            "requests": self._recording.requests,
-            "revision": self._safety.revision,
-            "simulated_s": self._world.now_ms // 1000,
-            "environment": self._faults.happened,
-        }
+    def _details(self) -> SimulationDetails:
+        return SimulationDetails(
+            requests=self._recording.requests,
+            revision=self._safety.revision,
+            simulated_s=self._world.now_ms // 1000,
+            environment=self._faults.happened,
+        )

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kubeproof.conformance.run import format as formats
-from kubeproof.conformance.run.format import Evidence, Judged, Recording
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.format import Judged, Recording
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict, shortened
 from kubeproof.conformance.systems.raft.facts.cluster import FactCluster
@@ -33,7 +35,7 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
     def judged(verdict: Verdict, remark: str = "") -> Judged:
         remarks = "; ".join(filter(None, dict.fromkeys((remark, *(each.remark for each in readers)))))
         properties = {each.id: verdict for each in cluster.judged()}
-        return Judged(order.count, properties, (), cluster.assumptions, remarks, {"rules": "raft"}, cluster.not_judged())
+        return Judged(order.count, properties, (), cluster.assumptions, remarks, CheckDetails(rules="raft"), cluster.not_judged())
 
     try:
         (order.merge if merges else order.follow)()
@@ -52,7 +54,7 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
             properties={**result.properties, error.property: Verdict.VIOLATED},
             not_judged={name: why for name, why in result.not_judged.items() if name != error.property},
             violations=[formats.Violation(error.property, error.message, evidence, advice=_advice(cluster, error))],
-            details={**result.details, "line": None if merges else failure.number, "node": error.node, "reason": error.reason},
+            details=result.details | CheckDetails(line=None if merges else failure.number, node=error.node, reason=error.reason),
         )
     for node, number in cluster.expected.items():
         if node not in cluster.nodes:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from types import TracebackType
 
+from kubeproof.conformance.run.details.raft import InteractionDetails
 from kubeproof.conformance.run.files import read_small, replacing
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import judged_as
@@ -60,11 +61,7 @@ class _Progress:
 
 
 def run_file(path: str, limits: Limits, rewrite: bool = False) -> Result:
-    """Run the file's directives until one fails. With `rewrite`, first replace the expected output by the actual one.
-
-    Details of the result: `directives` (the number run), `failed` (0 or 1), `line` (1-based line of the failed directive or the
-    malformed place, else None), `diff` (unified, expected against actual, else None).
-    """
+    """Run the file's directives until one fails. With `rewrite`, first replace the expected output by the actual one."""
     begun = time.perf_counter()
     progress = _Progress()
     verdict = Verdict.HOLDS
@@ -83,7 +80,7 @@ def run_file(path: str, limits: Limits, rewrite: bool = False) -> Result:
         progress.line = error.line
     except LimitReached as error:
         verdict, message = Verdict.UNKNOWN, str(error)
-    details = {"directives": progress.directives, "failed": progress.failed, "line": progress.line, "diff": diff}
+    details = InteractionDetails(progress.directives, progress.failed, diff, line=progress.line)
     names = EXPECTED_OUTPUT, NO_PANIC
     if verdict in (Verdict.INVALID, Verdict.UNKNOWN):
         lacking = dict.fromkeys(names, message)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -29,7 +30,7 @@ def demonstrate(bug: Bug, *, on: bool, limits: Limits, file: LineSink | None = N
     if bug.breaks == LIVENESS and recording.violation is None:
         failure = recovery_failure(script.cluster, Client(script.cluster, every_ms=1, reads=False), script.pass_timeout)
     subject = f"{bug.name} {'on' if on else 'off'}"
-    details = {**recording.counts(), "schedule": bug.steps.__name__}
+    details = recording.counts() | SimulationDetails(schedule=bug.steps.__name__)
     if recording.violation is not None:
         verdict = Verdict.VIOLATED
         broken = recording.violation.property

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Header, LineSink, RunWriter
 from kubeproof.conformance.systems.raft.trace import RaftChecker, Violation, properties, raft_events
@@ -65,6 +66,6 @@ class Recording:
             return {each.id: why for each in properties.PROPERTIES if each not in WITHOUT_LEADER}
         return self._checker.not_judged()
 
-    def counts(self) -> dict[str, object]:
+    def counts(self) -> SimulationDetails:
         """Details of a result: the number of events and of elections won, and the highest applied index."""
-        return {"events": self.events, "elections": self.elections, "commit": self.commit}
+        return SimulationDetails(events=self.events, elections=self.elections, commit=self.commit)

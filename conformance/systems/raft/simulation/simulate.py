@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping
 from functools import partial
 from typing import Any
 
+from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import judged_as
 from kubeproof.conformance.run.run import LineSink
@@ -56,7 +57,7 @@ def simulate_varied(seed: int, limits: Limits, events: int = VARIED_EVENTS) -> R
 
 def run_plan(plan: Plan, limits: Limits, out: str | None) -> Result:
     """Run a plan."""
-    return simulated("raft", {"seed": plan.seed, "nodes": plan.nodes}, partial(run_into, plan), out, limits)
+    return simulated("raft", SimulationDetails(seed=plan.seed, nodes=plan.nodes), partial(run_into, plan), out, limits)
 
 
 def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
@@ -88,7 +89,7 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
     except LimitReached as reached:
         limit = str(reached)
     violation = recording.violation
-    details = recording.counts() | {"delivered": network.delivered, "environment": environment.happened}
+    details = recording.counts() | SimulationDetails(delivered=network.delivered, environment=environment.happened)
     lacking = recording.not_judged()
     if not plan.liveness or violation is not None:
         lacking[LIVENESS] = "the Run ended with a violation" if plan.liveness else "needs --liveness"

@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from msgspec import UNSET
+
+from kubeproof.conformance.run.details import evidence as reported
 from kubeproof.conformance.run.format import CannotBeJudged, Rejected
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.raft.trace.guards import VOTED_FOR_NO_OTHER, Guard
@@ -66,21 +69,20 @@ class Violation(Rejected):
             f"the {self.event - 1} events before are accepted{self.proviso}"
         )
 
-    def details(self, path: str | None) -> dict[str, object]:
+    def details(self, path: str | None) -> reported.RejectionDetails:
         """For the details of a result; `path` is the file of the Run or trace."""
         here = f"node {self.node}: {self.reason}; {self.field}: expected {self.expected}, got {self.seen}"
         evidence = [*self.evidence, Evidence(self.line, shortened(self.happened) or here)]
-        guard = {} if self.guard is None else {"guard": self.guard._asdict()}
-        return {
-            "line": self.line,
-            "event": self.event,
-            "accepted": self.event - 1,
-            "node": self.node,
-            "reason": self.reason,
-            "rules": "raft" if self.happened else "etcd",
-            **guard,
-            "field": self.field,
-            "expected": self.expected,
-            "seen": self.seen,
-            "evidence": [{"file": path, "line": line, "what": what} for line, what in evidence],
-        }
+        return reported.RejectionDetails(
+            line=self.line,
+            event=self.event,
+            accepted=self.event - 1,
+            node=self.node,
+            reason=self.reason,
+            rules="raft" if self.happened else "etcd",
+            guard=UNSET if self.guard is None else reported.FailedGuard(*self.guard),
+            field=self.field,
+            expected=self.expected,
+            seen=self.seen,
+            evidence=[reported.Evidence(path, line, what) for line, what in evidence],
+        )

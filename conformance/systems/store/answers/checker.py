@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.format import CannotBeJudged, Rejected
 from kubeproof.conformance.run.verdict import shortened
 from kubeproof.conformance.systems.store.answers import recorded
@@ -61,16 +62,16 @@ class OtherAnswer(Rejected):
         place = "" if self._file is None else f" at {self._file}:{self._line}"
         return f"{self._where}{place}: {self._what}; the {self._accepted} responses before are the same"
 
-    def details(self, path: str) -> dict[str, object]:
+    def details(self, path: str) -> RejectionDetails:
         """For the details of a result; `path` is the file that is judged."""
         file = path if self._file is None else self._file
-        return {
-            "line": self._line if self._file is None else None,
-            "field": self._field,
-            "expected": self._expected,
-            "seen": self._seen,
-            "evidence": [{"file": file, "line": self._line, "what": f"{self._where}: {self._what}"}],
-        }
+        return RejectionDetails(
+            line=self._line if self._file is None else None,
+            field=self._field,
+            expected=self._expected,
+            seen=self._seen,
+            evidence=[Evidence(file, self._line, f"{self._where}: {self._what}")],
+        )
 
     @property
     def _what(self) -> str:

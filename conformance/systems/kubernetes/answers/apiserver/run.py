@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 import msgspec
 from msgspec import UNSET
 
+from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetails
 from kubeproof.conformance.run.format import CannotBeJudged, Named, Rejected
 from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.run.run import RunReader
@@ -94,10 +95,10 @@ class BrokenRule(Rejected):
         """One sentence for people."""
         return f"line {self._line}: {self}"
 
-    def details(self, path: str) -> dict[str, object]:
+    def details(self, path: str) -> RejectionDetails:
         """For the details of a result."""
         what = f"no state of the {self._lag_s:g} s before justifies this write; --cache-lag sets that time"
-        return {"line": self._line, "evidence": [{"file": path, "line": self._line, "what": what}]}
+        return RejectionDetails(line=self._line, evidence=[Evidence(path, self._line, what)])
 
 
 class RunChecker(ComparingChecker):

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
+from kubeproof.conformance.run.details.check import CheckDetails, ClientOperation
+from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import Difference
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, Mismatch
 
@@ -23,20 +25,21 @@ class OtherAnswer(Mismatch):
 
     def __init__(self, line: int, request: str, difference: Difference, excluded_by: Sequence[Asked] | None = None) -> None:
         field, expected, seen = difference
-        super().__init__(SAME_ANSWERS, line, (request, field), {"request": request, "field": field}, expected, seen)
+        super().__init__(SAME_ANSWERS, line, (request, field), CheckDetails(request=request, field=field), expected, seen)
         self._asked = Asked(line, request)
         self._excluded_by = excluded_by
 
-    def details(self, path: str) -> dict[str, Any]:
+    def details(self, path: str) -> CheckDetails:
         """For the details of a result."""
         details = super().details(path)
         if self._excluded_by is not None:
-            details["evidence"] += [{"file": path, "line": line, "what": request} for line, request in self._excluded_by]
-            details["core"] = [_in_order(each) for each in (*self._excluded_by, self._asked)]
+            earlier = [Evidence(path, line, request) for line, request in self._excluded_by]
+            details.evidence = [*(details.evidence or ()), *earlier]
+            details.core = [_in_order(each) for each in (*self._excluded_by, self._asked)]
         return details
 
 
-def _in_order(asked: Asked) -> dict[str, object]:
+def _in_order(asked: Asked) -> ClientOperation:
     """A request as operations of client histories are shown. One followed the other, so lines are their times."""
     line, request = asked
-    return {"process": "client", "operation": request, "call": 2 * line, "end": 2 * line + 1, "line": line}
+    return ClientOperation("client", request, call=2 * line, end=2 * line + 1, line=line)

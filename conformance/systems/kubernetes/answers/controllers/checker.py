@@ -10,6 +10,7 @@ from typing import Any
 
 from msgspec import UNSET
 
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING, Described
 from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement, ComparingChecker, Mismatch
@@ -67,7 +68,7 @@ class Difference(Mismatch):
     """Something in which the state after a step differs from that of the reference."""
 
     def __init__(self, line: int, step: int, object_: str, field: str, expected: object, seen: object) -> None:
-        place = {"step": step, "object": object_, "field": field}
+        place = CheckDetails(step=step, object=object_, field=field)
         super().__init__(SAME_AT_REST, line, (f"step {step}", object_, field), place, expected, seen)
 
 

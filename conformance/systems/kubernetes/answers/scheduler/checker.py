@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.format import CannotBeJudged
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.comparison import MISSING
@@ -45,7 +46,7 @@ class DecisionChecker(ComparingChecker):
         for place in sorted({*expected, *seen}, key=lambda each: (FIELDS.index(each.field), each)):
             if expected.get(place) != seen.get(place):
                 where = case.case, place.node and f"node {place.node}", place.plugin, place.field
-                fields = {"case": case.case, "node": place.node or None, "plugin": place.plugin or None, "field": place.field}
+                fields = CheckDetails(case=case.case, node=place.node or None, plugin=place.plugin or None, field=place.field)
                 raise Mismatch(SAME_DECISIONS, line, where, fields, expected.get(place, MISSING), seen.get(place, MISSING))
         self.has_compared = True
         self.events += 1

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections import defaultdict
 from enum import IntEnum
 from math import isfinite
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
+from kubeproof.conformance.run.details.check import Incident, TimelineBand, TimelineLane, TimelineMark
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.entries import Entry
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import is_plausible
 
@@ -63,8 +64,8 @@ class Timeline:
         if is_plausible(item[0]):
             self._lanes[lane].append(item)
 
-    def as_json(self) -> dict[str, Any]:
-        """The field `incident` of a result."""
+    def build_incident(self) -> Incident:
+        """Return the field `incident` of a result."""
         lanes = []
         marks = []
         times = [each.time if isinstance(each, Mark) else each.end for items in self._lanes.values() for each in items]
@@ -73,9 +74,9 @@ class Timeline:
             own = sorted(each for each in items if isinstance(each, Mark))
             bands = sorted(each._replace(end=min(each.end, max(last, each.begin))) for each in items if isinstance(each, Band))
             marks += own
-            lanes.append({"name": name, "bands": [*map(_json, bands[-IN_A_LANE:])], "marks": [*map(_json, own[-IN_A_LANE:])]})
+            lanes.append(TimelineLane(name, [*map(_export_band, bands[-IN_A_LANE:])], [*map(_export_mark, own[-IN_A_LANE:])]))
         told = [each for each in marks if each.weight < Weight.DRAWN]
-        return {"lanes": lanes, "sentences": [*map(_json, _chosen(told))], "omitted": max(0, len(told) - SENTENCES)}
+        return Incident(lanes, [*map(_export_mark, _chosen(told))], omitted=max(0, len(told) - SENTENCES))
 
 
 def _chosen(marks: list[Mark]) -> list[Mark]:
@@ -86,13 +87,13 @@ def _chosen(marks: list[Mark]) -> list[Mark]:
     return sorted(chosen, key=lambda each: (each.time, -each.weight))  # within a whole second, a cause comes first
 
 
-def _json(item: Mark | Band) -> dict[str, Any]:
-    fields = item._asdict()
-    fields["file"], fields["line"] = fields.pop("place")
-    if isinstance(item, Mark):
-        weight = fields.pop("weight")
-        fields["kind"] = "fault" if weight is Weight.CRASH else weight.name.lower()
-    return fields
+def _export_band(band: Band) -> TimelineBand:
+    return TimelineBand(band.begin, band.end, band.kind, band.what, *band.place)
+
+
+def _export_mark(mark: Mark) -> TimelineMark:
+    kind = "fault" if mark.weight is Weight.CRASH else mark.weight.name.lower()
+    return TimelineMark(mark.time, mark.what, *mark.place, kind)
 
 
 def mark_of(entry: Entry, weight: Weight, what: str) -> Mark:

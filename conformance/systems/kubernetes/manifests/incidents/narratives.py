@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import groupby
-from typing import NamedTuple
 
+from kubeproof.conformance.run.details.evidence import Evidence
+from kubeproof.conformance.run.details.manifests import ClusterStep, ManifestViolation, NodeState, Place, PodState
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Step, Write
 from kubeproof.conformance.systems.kubernetes.objects import sentences
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import controller_of, counted, listed, numbered
 
 INSTALL = "install"
@@ -34,17 +35,8 @@ _STATES = {
 """What happens to a pod by itself: the verb for one pod and for several, and where."""
 
 
-class Place(NamedTuple):
-    """Where an object or an invariant is written. `source` is the template from which Helm has rendered it."""
-
-    what: str
-    file: str
-    line: int | None
-    source: str | None = None
-
-
-def incident(counterexample: Counterexample, places: Sequence[Place]) -> Json:
-    """Return a counterexample as it stands under `violations` in a result (docs/command-line.md)."""
+def incident(counterexample: Counterexample, places: Sequence[Place]) -> ManifestViolation:
+    """Return a counterexample as it stands under `violations` in a result."""
     violation = counterexample.violation
     start, steps = _after_installation(counterexample)
     placements = [start, *[step.placement for step in steps]]
@@ -52,21 +44,21 @@ def incident(counterexample: Counterexample, places: Sequence[Place]) -> Json:
     first = _at_first(start, violation.workloads, is_at_minimum=counterexample.is_at_minimum)
     last = [*ending(counterexample)]
     story = [*filter(None, [first]), *numbered(texts), *last]
-    return {
-        "property": violation.property,
-        "message": violation.message,
-        "object": violation.subject and named(violation.subject),
-        "file": places[0].file if places else None,
-        "line": places[0].line if places else None,
-        "places": [place._asdict() for place in places],
-        "evidence": [
-            *[{"file": place.file, "line": place.line, "what": place.what} for place in places],
-            *[{"file": None, "line": None, "what": text} for text in story],
+    return ManifestViolation(
+        property=violation.property,
+        message=violation.message,
+        object=named(violation.subject) if violation.subject else None,
+        file=places[0].file if places else None,
+        line=places[0].line if places else None,
+        places=[*places],
+        evidence=[
+            *[Evidence(place.file, place.line, place.what) for place in places],
+            *[Evidence(None, None, text) for text in story],
         ],
-        "start": {"sentence": first, **changes(Placement((), ()), start)},
-        "steps": [{"sentence": text, **changes(*placements[at : at + 2])} for at, text in enumerate(texts)],
-        "ending": last,
-    }
+        start=describe_step(first, Placement((), ()), start),
+        steps=[describe_step(text, placements[at], placements[at + 1]) for at, text in enumerate(texts)],
+        ending=last,
+    )
 
 
 def named(ref: Ref) -> str:
@@ -74,12 +66,12 @@ def named(ref: Ref) -> str:
     return sentences.named(ref.kind, ref.name, ref.namespace)
 
 
-def changes(before: Placement, after: Placement) -> Json:
-    """Return the nodes and pods that are new or different, by name. A pod that no longer exists is None."""
-    nodes = {node.name: {"zone": node.zone, "phase": node.phase} for node in after.nodes if node not in before.nodes}
+def describe_step(sentence: str, before: Placement, after: Placement) -> ClusterStep:
+    """Return a step with the nodes and pods that are new or different, by name. A pod that no longer exists is None."""
+    nodes = {node.name: NodeState(node.zone, node.phase) for node in after.nodes if node not in before.nodes}
     old = _pods(before)
     new = _pods(after)
-    return {"nodes": nodes, "pods": {name: new.get(name) for name in old | new if old.get(name) != new.get(name)}}
+    return ClusterStep(sentence, nodes, {name: new.get(name) for name in old | new if old.get(name) != new.get(name)})
 
 
 def told(step: Step) -> str:
@@ -204,17 +196,12 @@ def ending(counterexample: Counterexample) -> Iterator[str]:
         yield f"{f'pod {names[0]} is' if len(names) == 1 else f'pods {some(names)} are'} {message}"
 
 
-def _pods(placement: Placement) -> dict[str, Json]:
-    return {
-        sentences.named("Pod", pod.name, pod.workload.namespace).removeprefix("pod "): {
-            "workload": named(pod.workload),
-            "node": pod.node,
-            "phase": pod.phase,
-            "revision": pod.revision,
-            "message": pod.message,
-        }
-        for pod in placement.pods
-    }
+def _pods(placement: Placement) -> dict[str, PodState]:
+    pods = {}
+    for pod in placement.pods:
+        name = sentences.named("Pod", pod.name, pod.workload.namespace).removeprefix("pod ")
+        pods[name] = PodState(named(pod.workload), pod.node, pod.phase, pod.revision, pod.message)
+    return pods
 
 
 def _short(ref: Ref) -> str:

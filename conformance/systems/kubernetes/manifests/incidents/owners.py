@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from copy import copy
 from dataclasses import replace
-from typing import Any, cast
+from typing import Any
 
+import msgspec
 import yaml
+from msgspec import structs
 
+from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Suggestion, collect_suggestions
 from kubeproof.conformance.run.verdict import Result
 from kubeproof.conformance.systems.kubernetes.inputs.custom import AUTOSCALER, ROLLING, StandIn
 from kubeproof.conformance.systems.kubernetes.inputs.expressions import NotEvaluable, fill, is_true, trace
@@ -29,9 +33,9 @@ def name_owners(result: Result, stand_ins: Sequence[StandIn]) -> Result:
     """Return a result with the names of custom objects. A fix remains only if it can be made in them."""
     if not stand_ins:
         return result
-    violations = [_translate_fixes(each, stand_ins) for each in cast(list[Json], result.details["violations"])]
-    suggestions = {each["what"]: each for violation in violations for each in violation["suggestions"]}
-    details = {**result.details, "violations": violations, "suggestions": [*suggestions.values()]}
+    details = copy(result.get_details(ManifestsDetails))
+    details.violations = [_translate_fixes(violation, stand_ins) for violation in details.violations]
+    details.suggestions = collect_suggestions(details.violations)
     names = {}
     for each in stand_ins:
         for namespace in ("", each.ref.namespace):
@@ -47,33 +51,34 @@ def name_owners(result: Result, stand_ins: Sequence[StandIn]) -> Result:
             return [*map(rename, value)]
         return pattern.sub(lambda found: names[found[0]], value) if isinstance(value, str) else value
 
-    return replace(result, message=rename(result.message), details=rename(details))
+    # Any text of the result may name a stand-in, so all strings are rewritten in its JSON form.
+    return replace(result, message=rename(result.message), details=msgspec.convert(rename(dict(details)), ManifestsDetails))
 
 
-def _translate_fixes(violation: Json, stand_ins: Sequence[StandIn]) -> Json:
+def _translate_fixes(violation: ManifestViolation, stand_ins: Sequence[StandIn]) -> ManifestViolation:
     suggestions = []
-    for each in violation["suggestions"]:
+    for each in violation.suggestions or ():
         try:
             suggestions.append(_translate_fix(each, stand_ins))
         except (Inexpressible, NotEvaluable):
             continue
-    concerned = {place["what"] for place in violation["places"]}
+    concerned = {place.what for place in violation.places}
     owners = {each.owner for each in stand_ins if named(each.ref.kind, each.ref.name, each.ref.namespace) in concerned}
     for stand_in in stand_ins:
-        if stand_in.owner in owners and (fix := stand_in.description.fixes.get(violation["property"])):
+        if stand_in.owner in owners and (fix := stand_in.description.fixes.get(violation.property)):
             what = f"in {stand_in.owner}, {fix}"
             suggestions.append(describe_unexplored(what))
-    reason = None if suggestions else violation["why_no_suggestion"]
-    if violation["suggestions"] and not suggestions:
-        reason = f"no known field of the custom object would {violation['suggestions'][0]['what']}, and nothing else"
-    return violation | {"suggestions": suggestions, "why_no_suggestion": reason}
+    reason = None if suggestions else violation.why_no_suggestion
+    if violation.suggestions and not suggestions:
+        reason = f"no known field of the custom object would {violation.suggestions[0].what}, and nothing else"
+    return structs.replace(violation, suggestions=suggestions, why_no_suggestion=reason)
 
 
-def _translate_fix(suggestion: Json, stand_ins: Sequence[StandIn]) -> Json:
+def _translate_fix(suggestion: Suggestion, stand_ins: Sequence[StandIn]) -> Suggestion:
     by_ref = {each.ref: each for each in stand_ins}
     documents = []
     fields: list[str] = []
-    for text in re.split(r"^---\n", suggestion["patch"], flags=re.MULTILINE):
+    for text in re.split(r"^---\n", suggestion.patch, flags=re.MULTILINE):
         patch = yaml.safe_load(text) or {}
         metadata = patch.get("metadata", {})
         stand_in = by_ref.get(Ref(patch.get("kind", ""), metadata.get("namespace", "default"), metadata.get("name", "")))
@@ -101,7 +106,7 @@ def _translate_fix(suggestion: Json, stand_ins: Sequence[StandIn]) -> Json:
         documents.append(f"{text.splitlines()[0]}\n{yaml.safe_dump(own, sort_keys=False)}")
     if not fields:
         return suggestion
-    return suggestion | {"what": f"{suggestion['what']} ({listed(fields)})", "patch": "---\n".join(documents)}
+    return structs.replace(suggestion, what=f"{suggestion.what} ({listed(fields)})", patch="---\n".join(documents))
 
 
 def _list_changes(patch: Any, keys: list[str]) -> Iterator[tuple[list[str], Any]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from kubeproof.conformance.run.details.manifests import Suggestion
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 
 Changes = Mapping[Ref, Json | None]
@@ -32,16 +33,9 @@ def contains(value: Any, patch: Any) -> bool:
     return bool(value == patch)
 
 
-def describe_unexplored(what: str) -> Json:
+def describe_unexplored(what: str) -> Suggestion:
     """Return a suggestion that has no patch, as it stands in a result."""
-    return {
-        "what": f"{what} (not explored)",
-        "keeps_guarantee": False,
-        "drawback": None,
-        "patch": "",
-        "values": None,
-        "explored_with": [],
-    }
+    return Suggestion(f"{what} (not explored)")
 
 
 def derive_container_patch(old: Json, new: Json) -> Json:

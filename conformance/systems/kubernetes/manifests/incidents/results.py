@@ -9,6 +9,15 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from zlib import crc32
 
+from kubeproof.conformance.run.details.evidence import EvidenceDetails
+from kubeproof.conformance.run.details.manifests import (
+    AcceptedViolation,
+    ManifestsDetails,
+    ManifestViolation,
+    Place,
+    RenderedChart,
+    collect_suggestions,
+)
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -16,7 +25,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EV
 from kubeproof.conformance.systems.kubernetes.manifests.exploration import explore
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import runs
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.inherited import REASON, find_inherited
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, incident, named, some
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import incident, named, some
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.owners import name_owners
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.suggestions import Advice, Adviser
 from kubeproof.conformance.systems.kubernetes.manifests.incidents.values import ValuesFinder
@@ -26,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Problem
 from kubeproof.conformance.systems.kubernetes.manifests.properties import AT_REST
 from kubeproof.conformance.systems.kubernetes.manifests.reading import Inputs
 from kubeproof.conformance.systems.kubernetes.manifests.starts import derive_problem, is_installed_at_minimum
-from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
+from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.conformance.workers.executor import Executor, InProcess
 
@@ -63,12 +72,12 @@ def check_manifests(
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
     chart = inputs.application.chart if inputs.application else None
     notes = [note for each in outcomes for note in _list_notes(each, problem)]
-    basis = {
-        "chart": {"folder": chart.folder, "values": [*chart.values]} if chart else None,
-        "notes": [*inputs.notes, *_remarks(dict.fromkeys([*notes, *exploration.notes]))],
-        "assumptions_made": [*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
-        "not_modelled": [*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
-    }
+    basis = ManifestsDetails(
+        chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
+        notes=[*inputs.notes, *_remarks(dict.fromkeys([*notes, *exploration.notes]))],
+        assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
+        not_modelled=[*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
+    )
     compared = [each for each in outcomes if only_new or not (events or applies_change(each.event))]
     counterexamples = [each for outcome in compared for each in outcome.counterexamples]
     inherited = find_inherited(problem, inputs.former_change, counterexamples, limits, executor)
@@ -96,7 +105,8 @@ class _Reporter:
     out: str | None
     adviser: Adviser | None
 
-    def result(self, outcome: Outcome, basis: Json) -> Result:
+    def result(self, outcome: Outcome, basis: ManifestsDetails) -> Result:
+        """Return the result of one event. `basis` has the fields that are the same for all events."""
         begun = time.perf_counter()
         reasons = [(each, self._reason_to_accept(each)) for each in outcome.counterexamples]
         accepted = [self._accepted(each.violation, reason) for each, reason in reasons if reason is not None]
@@ -104,23 +114,22 @@ class _Reporter:
         violations = [self._violation(each, number) for number, each in enumerate(remaining, 1)]
         properties, not_judged = _verdicts(outcome, violations, accepted)
         verdict, message = _summary(outcome, properties, violations, accepted)
-        first = violations[0] if violations else {}
-        details = {
-            "event": outcome.event,
-            "properties": {name: each.value for name, each in properties.items()},
-            "not_judged": not_judged,
-            "distinct": outcome.states,
-            "complete": bool(outcome.properties) and not outcome.reasons,
-            "counterexample": first.get("counterexample"),
-            "line": first.get("line"),
-            "evidence": first.get("evidence", []),
-            "violations": violations,
-            "suggestions": [*{each["what"]: each for found in violations for each in found["suggestions"]}.values()],
-            "accepted_violations": accepted,
-            **basis,
-        }
+        details = basis | EvidenceDetails(properties=properties, not_judged=not_judged, line=None, evidence=[])
+        details.event = outcome.event
+        details.distinct = outcome.states
+        details.complete = bool(outcome.properties) and not outcome.reasons
+        details.violations = violations
+        details.suggestions = collect_suggestions(violations)
+        details.accepted_violations = accepted
+        violated = None
+        if violations:
+            first = violations[0]
+            violated = first.property
+            details.counterexample = first.counterexample or None
+            details.line = first.line
+            details.evidence = first.evidence
         seconds = outcome.seconds + time.perf_counter() - begun
-        return Result(self.subject, KIND, verdict, first.get("property"), message, seconds, details)
+        return Result(self.subject, KIND, verdict, violated, message, seconds, details)
 
     def _reason_to_accept(self, counterexample: Counterexample) -> str | None:
         violation = counterexample.violation
@@ -129,11 +138,11 @@ class _Reporter:
             return REASON
         return reason
 
-    def _accepted(self, violation: Violation, reason: str) -> Json:
-        subject = violation.subject and named(violation.subject)
-        return {"property": violation.property, "object": subject, "message": violation.message, "reason": reason}
+    def _accepted(self, violation: Violation, reason: str) -> AcceptedViolation:
+        subject = named(violation.subject) if violation.subject else None
+        return AcceptedViolation(violation.property, subject, violation.message, reason)
 
-    def _violation(self, counterexample: Counterexample, number: int) -> Json:
+    def _violation(self, counterexample: Counterexample, number: int) -> ManifestViolation:
         places = self._places(counterexample.violation)
         run = None
         if self.out is not None and number <= RUNS_MAX:
@@ -145,7 +154,12 @@ class _Reporter:
         advice = self.adviser.suggest(counterexample, self._where) if self.adviser else Advice([])
         if is_installed_at_minimum(self.problem, counterexample.event, counterexample.violation.workloads):
             counterexample = replace(counterexample, is_at_minimum=True)
-        return {**incident(counterexample, places), "counterexample": run, **advice._asdict()}
+        violation = incident(counterexample, places)
+        violation.counterexample = run
+        violation.suggestions = advice.suggestions
+        violation.suggestions_complete = advice.suggestions_complete
+        violation.why_no_suggestion = advice.why_no_suggestion
+        return violation
 
     def _file_name(self, counterexample: Counterexample) -> str:
         """Return a name that differs for each input, event and violation, so that all Runs can share a folder."""
@@ -174,14 +188,16 @@ def _concerned(violation: Violation) -> list[Ref]:
     return [*dict.fromkeys([*violation.workloads, *filter(None, [violation.subject])])]
 
 
-def _verdicts(outcome: Outcome, violations: list[Json], accepted: list[Json]) -> tuple[dict[str, Verdict], dict[str, str]]:
+def _verdicts(
+    outcome: Outcome, violations: list[ManifestViolation], accepted: list[AcceptedViolation]
+) -> tuple[dict[str, Verdict], dict[str, str]]:
     """Return the verdicts of the properties, and the reasons of those without one. What is excused never `holds`."""
     properties = dict(outcome.properties)
     not_judged = {}
     for each in accepted:
-        if all(each["property"] != other["property"] for other in violations):
-            properties.pop(each["property"], None)
-            not_judged[each["property"]] = f"its violation is accepted: {each['reason']}"
+        if all(each.property != other.property for other in violations):
+            properties.pop(each.property, None)
+            not_judged[each.property] = f"its violation is accepted: {each.reason}"
     for loss in outcome.losses:
         if properties.get(loss.property) is Verdict.HOLDS:
             del properties[loss.property]
@@ -195,11 +211,11 @@ def _verdicts(outcome: Outcome, violations: list[Json], accepted: list[Json]) ->
 
 
 def _summary(
-    outcome: Outcome, properties: dict[str, Verdict], violations: list[Json], accepted: list[Json]
+    outcome: Outcome, properties: dict[str, Verdict], violations: list[ManifestViolation], accepted: list[AcceptedViolation]
 ) -> tuple[Verdict, str]:
     if violations:
         more = f" (and {counted(len(violations) - 1, 'other violation')})" if len(violations) > 1 else ""
-        return Verdict.VIOLATED, violations[0]["message"] + more
+        return Verdict.VIOLATED, violations[0].message + more
     if outcome.reasons or Verdict.UNKNOWN in properties.values() or not properties:
         return Verdict.UNKNOWN, "; ".join(outcome.reasons) or "no property was checked"
     known = f"; {counted(len(accepted), 'violation')} accepted" if accepted else ""

@@ -11,8 +11,9 @@ from itertools import zip_longest
 from typing import Literal, NamedTuple, TypeVar
 
 import msgspec
-from msgspec import Struct
+from msgspec import Struct, structs
 
+from kubeproof.conformance.run.details.manifests import Place
 from kubeproof.conformance.run.difference import Different
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explained
@@ -21,7 +22,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.manifests.counterexamples import Diverged, walk
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
-from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import Place, changes, ending, named, told
+from kubeproof.conformance.systems.kubernetes.manifests.incidents.narratives import describe_step, ending, named, told
 from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Counterexample, Placement, Write
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Change, Problem, Scores
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
@@ -42,6 +43,10 @@ class _Invariant(Struct, forbid_unknown_fields=True):
     expression: str
 
 
+class _StoredPlace(Place, frozen=True, array_like=True):
+    """A place in the header, where it is an array."""
+
+
 class _Options(Struct, forbid_unknown_fields=True):
     """The options in the header. `places` only tell people where the objects came from."""
 
@@ -52,7 +57,7 @@ class _Options(Struct, forbid_unknown_fields=True):
     single_replicas: bool
     scores: Scores
     invariants: tuple[_Invariant, ...] = ()
-    places: tuple[Place, ...] = ()
+    places: tuple[_StoredPlace, ...] = ()
     change: Change = Change()
 
 
@@ -96,7 +101,7 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
         tuple(
             _Invariant(each.name, "eventually" if each.is_eventual else "always", each.expression) for each in problem.invariants
         ),
-        tuple(places),
+        tuple(_StoredPlace(*structs.astuple(place)) for place in places),
         problem.change,
     )
     concealer = Concealer(lambda field: any(each.may_read(*field) for each in problem.invariants))
@@ -144,7 +149,8 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
         line, expected = numbered or (last + 1, None)
         if _structure(expected) != _structure(seen):
             raise Different.of(line, _structure(expected), _structure(seen))
-    return Retraced(found, options.places, len(recorded) + sum(map(len, objects.values())))
+    places = tuple(Place(*structs.astuple(place)) for place in options.places)
+    return Retraced(found, places, len(recorded) + sum(map(len, objects.values())))
 
 
 def _problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
@@ -181,11 +187,10 @@ def _state(before: Placement, after: Placement) -> Json:
     def unworded(placement: Placement) -> Placement:
         return placement._replace(pods=tuple(pod._replace(message="") for pod in placement.pods))
 
-    state = changes(unworded(before), unworded(after))
-    state["pods"] = {
-        name: pod and {key: pod[key] for key in ("node", "phase", "revision")} for name, pod in state["pods"].items()
-    }
-    return state
+    step = describe_step("", unworded(before), unworded(after))
+    nodes = {name: {"zone": node.zone, "phase": node.phase} for name, node in step.nodes.items()}
+    pods = {name: pod and {"node": pod.node, "phase": pod.phase, "revision": pod.revision} for name, pod in step.pods.items()}
+    return {"nodes": nodes, "pods": pods}
 
 
 def _structure(event: Event | None) -> Event | None:

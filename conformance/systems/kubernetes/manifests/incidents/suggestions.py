@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 import yaml
 
+from kubeproof.conformance.run.details.manifests import Suggestion
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.events import DEFAULT_EVENTS
@@ -60,7 +61,7 @@ EFFORT = 200_000
 class Advice(NamedTuple):
     """The fields of a violation that say what to do about it."""
 
-    suggestions: list[Json]
+    suggestions: list[Suggestion]
     """Those that keep the guarantee come first."""
     suggestions_complete: bool | None = None
     """Whether the search for them has ended by itself. None if there was no search."""
@@ -95,13 +96,13 @@ class Adviser:
         """Return what to change, or why nothing was found."""
         if advice := dict.fromkeys(advise_on_change(counterexample, self._problem)):
             return Advice([*map(describe_unexplored, advice)], suggestions_complete=True)
-        found: list[Json] = []
+        found: list[Suggestion] = []
         failures: list[str] = []
         try:
             for chosen in self._working(counterexample, failures):
                 found.append(self._described(counterexample, chosen, place_of))
                 # The user of a chart needs a change that its values can make, so an alternative is worth more.
-                lacks_values = self._finder is not None and not found[-1]["values"]
+                lacks_values = self._finder is not None and not found[-1].values
                 enough = STATES_MAX // 2 if lacks_values else ALTERNATIVES_STATES_MAX
                 if len(found) == SUGGESTIONS_MAX or self._states > enough:
                     break
@@ -110,7 +111,7 @@ class Adviser:
             reason = f"the search for one was stopped ({limit}); check this workload alone"
         else:
             is_complete, reason = True, self._explain_none(counterexample, failures)
-        found.sort(key=lambda each: (not each["keeps_guarantee"], not each["values"]))
+        found.sort(key=lambda each: (not each.keeps_guarantee, not each.values))
         return Advice(found, is_complete, None if found else reason)
 
     def _explain_none(self, counterexample: Counterexample, failures: Sequence[str]) -> str:
@@ -202,7 +203,7 @@ class Adviser:
     def _with(self, changes: Changes) -> dict[Ref, Json]:
         return {ref: value for ref, value in {**self._objects, **changes}.items() if value is not None}
 
-    def _described(self, counterexample: Counterexample, chosen: Sequence[Remedy], place_of: Callable[[Ref], str]) -> Json:
+    def _described(self, counterexample: Counterexample, chosen: Sequence[Remedy], place_of: Callable[[Ref], str]) -> Suggestion:
         """Return a suggestion as it stands in a result. `patch` is YAML: a document for each changed or new object."""
         drawbacks = [*dict.fromkeys(remedy.drawback for remedy in chosen if remedy.drawback)]
         changes = _changes(chosen)
@@ -211,14 +212,14 @@ class Adviser:
         finished = [each for each in events if not self._outcome(changes, _affected(counterexample, changes), each).reasons]
         # Of remedies that differ only in a number, such as the replicas, the last one has replaced the others.
         whats = {re.sub(r" \d+", "", remedy.what): remedy.what for remedy in chosen if remedy.objects}
-        return {
-            "what": "; ".join(whats.values()),
-            "keeps_guarantee": not drawbacks,
-            "drawback": "; ".join(drawbacks) or None,
-            "patch": "---\n".join(documents),
-            "values": self._find_values(counterexample, changes, is_harmless=bool(chosen[-1].objects)),
-            "explored_with": finished,
-        }
+        return Suggestion(
+            what="; ".join(whats.values()),
+            keeps_guarantee=not drawbacks,
+            drawback="; ".join(drawbacks) or None,
+            patch="---\n".join(documents),
+            values=self._find_values(counterexample, changes, is_harmless=bool(chosen[-1].objects)),
+            explored_with=finished,
+        )
 
     def _find_values(self, counterexample: Counterexample, changes: Changes, *, is_harmless: bool) -> str | None:
         """Return the changes as the chart's values in YAML, if what it renders with them works as well."""

@@ -70,7 +70,7 @@ def ended(logs):
 def test_a_violation_names_actor_object_values_and_line(files):
     [violation] = check(ended(cluster("a", "b", "c")), files).violations
     assert violation.reason.endswith("pod-maker creates Pod team/c: expected at most 2 pods, got 3")
-    assert violation.evidence[0][:2] == (AUDIT, 5)
+    assert (violation.evidence[0].file, violation.evidence[0].line) == (AUDIT, 5)
 
 
 @pytest.mark.parametrize("files", SOURCES)

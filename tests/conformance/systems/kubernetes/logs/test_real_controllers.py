@@ -54,8 +54,8 @@ def test_a_rollout_beyond_its_surge_is_found_at_its_line(monkeypatch, jobs):
     monkeypatch.setattr("kubeproof.conformance.systems.kubernetes.logs.check.FEW_EVENTS", 0)
     files = without_surge(audit_logs())
     violation = check(files, jobs).violations[0]
-    file, line, _ = violation.evidence[0]
-    event = json.loads(files[file].splitlines()[line - 1])
+    write = violation.evidence[0]
+    event = json.loads(files[write.file].splitlines()[write.line - 1])
     assert (violation.property, event["objectRef"]["resource"]) == ("surge_is_kept", "replicasets")
     assert violation.evidence[1].what.startswith("deployments default/")
     assert event["userAgent"].endswith("deployment-controller")

@@ -74,4 +74,4 @@ def explain(objects: Sequence[Json], event: str, name: str, **options: Any) -> t
     outcomes = explore(problem, [event]).outcomes
     found = next(each for each in outcomes[0].counterexamples if each.violation.property == name)
     suggestions = Adviser(problem, outcomes, Limits()).suggest(found, str)[0]
-    return "\n".join([found.violation.message, *ending(found)]), [each["what"] for each in suggestions]
+    return "\n".join([found.violation.message, *ending(found)]), [each.what for each in suggestions]

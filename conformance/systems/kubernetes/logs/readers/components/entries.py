@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from kubeproof.conformance.run.format import Evidence
+from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages import Kind
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins import Origin
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time

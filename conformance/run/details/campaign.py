@@ -1,0 +1,213 @@
+"""The fields of the results of `kubeproof operator`, `conform controller-manager` and `conform scheduler`.
+
+Each runs a campaign: many tests of one plan, with a different fault injected into each.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec import UNSET, Struct, UnsetType, field
+
+from kubeproof.conformance.run.verdict import Details, Verdict
+
+
+class CampaignEvent(Struct, frozen=True):
+    """A line in the timeline of one test."""
+
+    step: int
+    """The step of the plan in which it happened."""
+    kind: str
+    """Who has written (`operator`, `cluster`), or what else it is, such as `step`, `fault`, `log` or `violation`."""
+    text: str
+    """What happened."""
+
+
+class FailureGroup(Struct):
+    """The failed tests that have the same effect, explained by the simplest of them."""
+
+    id: str
+    """The id of the effect, which `--accept` takes."""
+    verdict: Verdict
+    """`violated` if a replay has confirmed the failure, and else `unknown`."""
+    property: str
+    """The id of the violated property."""
+    effect: str
+    """What goes wrong."""
+    step: int | None
+    """The step of the plan in which it goes wrong."""
+    fault: str | None
+    """The fault of the simplest test, in words; null if it fails without one."""
+    faults: list[str]
+    """The names of the tests, the simplest first."""
+    kinds: list[str]
+    """The kinds of their faults."""
+    writes: list[str]
+    """The steps, the faults and the operator's writes."""
+    diff: list[str]
+    """The difference of the states: `-` without the fault, `+` with it."""
+    also: list[str]
+    """The other effects in that test."""
+    denied: list[str]
+    """The requests that RBAC has denied in it."""
+    log: list[str]
+    """An excerpt of the operator's log, from the fault on if it has logged anything since."""
+    timeline: list[CampaignEvent]
+    """The events around the fault, and the last ones."""
+    replay: str
+    """The command that runs this test again."""
+    file: str | UnsetType = UNSET
+    """With `--out`, the file with the whole timeline."""
+    related: list[FailureGroup] | UnsetType = UNSET
+    """Other effects that probably have the same cause. They lack this field."""
+
+
+class ExplanationLine(Struct):
+    """A line of text that explains a failure of a campaign."""
+
+    line: None
+    """Always null, since the text stands in no file."""
+    what: str
+    """The text."""
+
+
+class PlanViolation(Struct):
+    """A confirmed group of failures, at the line of the plan that CI systems mark."""
+
+    property: str
+    """The id of the violated property."""
+    message: str
+    """The effect, its fault and the id of the group."""
+    file: str
+    """The plan."""
+    line: int | None
+    """The line of the violated invariant, or of the step."""
+    evidence: list[ExplanationLine]
+    """The diff, the command that replays it, and related effects."""
+
+
+class AcceptedEffect(Struct):
+    """An effect that has occurred, and that the plan accepts as intended."""
+
+    id: str
+    """The id of the effect."""
+    effect: str
+    """What happens."""
+    tests: int
+    """The number of tests that have it."""
+    message: str
+    """All of this in one line."""
+
+
+class DeniedRequest(Struct):
+    """A request of the operator that RBAC has denied."""
+
+    verb: str
+    """Its verb."""
+    group: str
+    """Its API group."""
+    resource: str
+    """Its resource, including a subresource."""
+    namespace: str
+    """Its namespace, or empty."""
+    fault: str | None
+    """The simplest test in which it was sent; null if that needs no fault."""
+    message: str
+    """All of this in one line."""
+
+
+class CampaignDetails(Details, kw_only=True):
+    """The result of `kubeproof operator` for one plan."""
+
+    tests: int = 0
+    """The number of decided tests, including those without a fault."""
+    failed: int = 0
+    """The number of failed tests."""
+    groups: list[FailureGroup] = field(default_factory=list)
+    """The failures by effect, the confirmed ones first."""
+    covered: str = ""
+    """What was tried, in words."""
+    gaps: list[str] = field(default_factory=list)
+    """What rules out `holds`, besides violations."""
+    coverage: dict[str, int] = field(default_factory=dict)
+    """The number of tests for each kind of fault."""
+    not_reached: list[str] = field(default_factory=list)
+    """The tests whose fault never applied."""
+    accepted: list[AcceptedEffect] = field(default_factory=list)
+    """The accepted effects that have occurred."""
+    denied: list[DeniedRequest] = field(default_factory=list)
+    """The requests that RBAC has denied."""
+    masks: list[str] = field(default_factory=list)
+    """The fields that are not compared, since they differ even between runs without faults."""
+    notes: list[str] = field(default_factory=list)
+    """Harmless differences, and remarks on the campaign."""
+    runs: int = 0
+    """The number of all runs, including replays."""
+    processor_seconds: float = 0.0
+    """Their processor time."""
+    violations: list[PlanViolation] = field(default_factory=list)
+    """The confirmed groups, with their places in the plan."""
+    release: str | UnsetType = UNSET
+    """The release of Kubernetes that the reference has stood in for."""
+
+
+class KnownHazard(Struct):
+    """A violation that Kubernetes is known to allow, and that has occurred in a campaign."""
+
+    id: str
+    """Its id, which `--forbid` takes."""
+    effect: str
+    """What happens."""
+    when: Sequence[str]
+    """The conditions under which it is expected, such as `stale-cache`."""
+    see: str | None
+    """A page or a report about it."""
+    fault: str | None
+    """The fault of the simplest test, in words; null if it needs none."""
+    faults: list[str]
+    """The names of the tests that have it."""
+    replay: str
+    """The command that runs the simplest test again."""
+
+
+class ReferenceDifference(Struct):
+    """A way in which a real component behaves differently from the reference under the same fault."""
+
+    message: str
+    """The difference."""
+    faults: list[str]
+    """The names of the tests that have it."""
+
+
+class FaultRow(Struct):
+    """The outcomes of the tests with one kind of fault."""
+
+    fault: str
+    """The kind of fault."""
+    tests: int = 0
+    """The number of decided tests."""
+    hold: int = 0
+    """How many have passed without a hazard."""
+    hazards: int = 0
+    """How many have passed with a known hazard."""
+    failed: int = 0
+    """How many have failed."""
+    compared: int = 0
+    """How many were also run on the reference."""
+    agree: int = 0
+    """How many of those have the reference's verdict."""
+
+
+class ComponentDetails(CampaignDetails, kw_only=True):
+    """The result of `kubeproof conform controller-manager` or `kubeproof conform scheduler` for one plan."""
+
+    component: str
+    """The tested component."""
+    version: str | None = None
+    """The version that it has logged."""
+    hazards: list[KnownHazard] = field(default_factory=list)
+    """The known hazards that have occurred."""
+    differences: list[ReferenceDifference] = field(default_factory=list)
+    """The differences from the reference. Those that change a verdict come first."""
+    table: list[FaultRow] = field(default_factory=list)
+    """A row for each kind of fault."""

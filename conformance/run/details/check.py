@@ -1,0 +1,126 @@
+"""The fields of a result of `kubeproof check`. Most are optional, since each format of trace has its own."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec import UNSET, Struct, UnsetType
+
+from kubeproof.conformance.run.details.evidence import PropertyViolation, RejectionDetails
+
+
+class ClientOperation(Struct):
+    """An operation in a client history. Only the order of the times matters."""
+
+    process: str
+    """The client."""
+    operation: str
+    """The request and its response, in words."""
+    call: int | float
+    """When the request was sent."""
+    end: int | float | None
+    """When the response arrived. Without one it is null, or later than every other time."""
+    line: int | None
+    """The line of the operation."""
+
+
+class LeaseHolder(Struct, rename={"since": "from"}):
+    """The start of one holder's time with a Lease."""
+
+    lease: str
+    """The Lease."""
+    holder: str | None
+    """The identity of the holder; null if the Lease was released."""
+    since: str
+    """When it started."""
+
+
+class TimelineBand(Struct):
+    """A period on the timeline of an incident."""
+
+    begin: float
+    """Its start, in seconds since 1970."""
+    end: float
+    """Its end, in seconds since 1970."""
+    kind: str
+    """`leader`; `former` for a leader that is still active after its successor's election; or `gap` without a leader."""
+    what: str
+    """Its description."""
+    file: str
+    """The log that it was read from."""
+    line: int
+    """The line in that log."""
+
+
+class TimelineMark(Struct):
+    """An event on the timeline of an incident."""
+
+    time: float
+    """Its time, in seconds since 1970."""
+    what: str
+    """What happened."""
+    file: str
+    """The log that it was read from."""
+    line: int
+    """The line in that log."""
+    kind: str
+    """`wrong` for a violation, `unfenced` for a former leader's write, `leader`, `fault`, `hint`, or else `drawn`."""
+
+
+class TimelineLane(Struct):
+    """The row of one component, cluster or Lease on the timeline of an incident."""
+
+    name: str
+    """What the row is about."""
+    bands: list[TimelineBand]
+    """Its latest periods."""
+    marks: list[TimelineMark]
+    """Its latest events."""
+
+
+class Incident(Struct):
+    """The timeline of leaders, faults and violations in the logs of a control plane."""
+
+    lanes: list[TimelineLane]
+    """The rows of the timeline."""
+    sentences: list[TimelineMark]
+    """The most important events, in the order of time."""
+    omitted: int = 0
+    """The number of important events that did not fit into `sentences`."""
+
+
+class CheckDetails(RejectionDetails):
+    """The result of `kubeproof check` for a trace, a log or a folder."""
+
+    format: str | UnsetType | None = UNSET
+    """The format of the input; null if it was not recognised."""
+    events: int | UnsetType = UNSET
+    """The number of events that were checked."""
+    assumptions: int | UnsetType = UNSET
+    """The number of facts that the trace leaves open, and that the checker has assumed."""
+    recordings: int | UnsetType = UNSET
+    """In `verify`, the number of shipped traces that this result sums up."""
+    violations: Sequence[PropertyViolation] | UnsetType = UNSET
+    """The violations, the main one first. For a Run of `manifests`, each is a ManifestViolation."""
+    skipped_files: list[str] | UnsetType = UNSET
+    """The files and subfolders of a folder in which nothing was recognised."""
+    core: list[ClientOperation] | UnsetType = UNSET
+    """The operations of a history that contradict each other."""
+    legal_prefix: list[str] | UnsetType = UNSET
+    """A legal order of the operations before that conflict."""
+    isolation: str | UnsetType = UNSET
+    """The isolation level for which transactions were checked."""
+    leaders: list[LeaseHolder] | UnsetType = UNSET
+    """The successive holders of the Leases in logs of Kubernetes."""
+    incident: Incident | UnsetType = UNSET
+    """The timeline of those logs."""
+    audit_rules: dict[str, list[str]] | UnsetType = UNSET
+    """Each rule that the audit policy lacks, with the properties that need it."""
+    former_leaders: list[PropertyViolation] | UnsetType = UNSET
+    """Writes of former leaders that break a rule. Kubernetes allows them, so they are no violations."""
+    cache_lag_s: int | float | UnsetType | None = UNSET
+    """The assumed lag of informer caches in seconds; null if no checked rule depends on it."""
+    replay: str | UnsetType = UNSET
+    """In `verify`, the command that checks this input alone."""
+    release: str | UnsetType = UNSET
+    """The release of Kubernetes that the reference has stood in for."""

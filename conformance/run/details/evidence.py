@@ -1,0 +1,86 @@
+"""The parts with which several kinds of result explain a violation: lines of the input, and the rejected event."""
+
+from __future__ import annotations
+
+from msgspec import UNSET, Struct, UnsetType
+
+from kubeproof.conformance.run.verdict import Details
+
+
+class Evidence(Struct, frozen=True, order=True):
+    """A line of the input, or a step of a counterexample, that has led to a violation."""
+
+    file: str | None
+    """The file; null if it stands in none."""
+    line: int | None
+    """The line, counted from 1; null for a step of a counterexample, and in multi-line JSON."""
+    what: str
+    """What happened there."""
+
+
+class FailedGuard(Struct, frozen=True):
+    """The precondition in a specification that forbids what happened."""
+
+    spec: str
+    """The name of the specification."""
+    action: str
+    """The action that the event would have to be."""
+    guard: str
+    """The name of the precondition that does not hold."""
+
+
+class PropertyViolation(Struct):
+    """One violation of a property, with its evidence."""
+
+    property: str
+    """The id of the property."""
+    message: str
+    """What is wrong, in one sentence."""
+    evidence: list[Evidence]
+    """What has led to it."""
+    guard: FailedGuard | UnsetType = UNSET
+    """The guard that forbids it, if a specification has one."""
+    advice: str | UnsetType = UNSET
+    """Whether the system allows it, and what to do."""
+
+
+class EvidenceDetails(Details, kw_only=True):
+    """The fields of a result that can point at lines of its input."""
+
+    line: int | UnsetType | None = UNSET
+    """The line of the violation or of the invalid input; null if there is none, or if it is in one of several files."""
+    evidence: list[Evidence] | UnsetType = UNSET
+    """What has led to the first violation."""
+
+
+class RejectionDetails(EvidenceDetails, kw_only=True):
+    """The fields that describe the first event that a trace checker has rejected."""
+
+    request: str | UnsetType = UNSET
+    """In a trace of an API server, the request whose response differs from the reference's."""
+    step: int | UnsetType = UNSET
+    """In a trace of controllers, the step after which the state differs from the reference's."""
+    object: str | UnsetType = UNSET
+    """The object that differs after that step."""
+    case: str | UnsetType = UNSET
+    """In a trace of a scheduler, the case whose decision differs from the reference's."""
+    event: int | UnsetType = UNSET
+    """In a trace of Raft, the number of the rejected event, counted from 1."""
+    accepted: int | UnsetType = UNSET
+    """The number of events before the rejected one."""
+    node: str | UnsetType | None = UNSET
+    """The Raft node of the event, or the node about which a scheduler has decided differently."""
+    plugin: str | UnsetType | None = UNSET
+    """The scheduler plugin whose result differs."""
+    reason: str | UnsetType = UNSET
+    """Why the Raft event was rejected."""
+    rules: str | UnsetType = UNSET
+    """`raft` if the trace was checked by the rules of the Raft paper, or `etcd` if it violates those of etcd's library."""
+    guard: FailedGuard | UnsetType = UNSET
+    """The guard that forbids the event, if a specification has one."""
+    field: str | UnsetType = UNSET
+    """The field that is wrong."""
+    expected: str | UnsetType = UNSET
+    """The value that this field should have."""
+    seen: str | UnsetType = UNSET
+    """The value that it has."""

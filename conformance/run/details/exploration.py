@@ -1,0 +1,174 @@
+"""The fields of the results of `kubeproof explore`, and of `kubeproof bugs`, which explores each bug's scenario twice."""
+
+from __future__ import annotations
+
+from msgspec import UNSET, Struct, UnsetType
+
+from kubeproof.conformance.run.details.evidence import EvidenceDetails
+from kubeproof.conformance.run.verdict import Details, Verdict
+
+
+class SearchBound(Struct):
+    """A bound or budget that has pruned transitions of a search."""
+
+    value: int
+    """Its value."""
+    dropped: int
+    """The number of pruned transitions."""
+    is_size: bool
+    """Whether `--set` changes it. Otherwise it is written in the model."""
+
+
+class RefinementCounts(Struct):
+    """The outcome of checking the steps of a search against one specification."""
+
+    local_steps: int = 0
+    """The number of checked steps."""
+    refused: int = 0
+    """The number of steps that the specification does not allow."""
+    actions: dict[str, int] = {}
+    """For each action of the specification, the number of steps that took it."""
+    refused_by: dict[str, int] = {}
+    """The number of rejected steps for each reason, such as a guard."""
+
+
+class LastStep(Struct):
+    """The last step of a counterexample in a control plane."""
+
+    actor: str
+    """The component that takes it."""
+    step: int
+    """Its number, counted from 1."""
+    line: int
+    """Its line in the Run."""
+
+
+class ExploredHazard(Struct):
+    """A hazard that a search has looked for: a harmful situation that the system allows, and so no violation."""
+
+    id: str
+    """Its id, which `--forbid` takes."""
+    sentence: str
+    """What can happen, or that it happens in no explored state."""
+    steps: list[str] | None = None
+    """The steps that lead to it; null if it was not reached."""
+    run: str | UnsetType = UNSET
+    """The path of the Run with these steps."""
+    replay: str | UnsetType = UNSET
+    """The command that replays that Run."""
+    actor: str | UnsetType = UNSET
+    """The component that takes the last step."""
+    step: int | UnsetType = UNSET
+    """The number of the last step."""
+    line: int | UnsetType = UNSET
+    """The line of the last step in the Run."""
+    prevention: str | None = None
+    """What prevents it; null if that is not known."""
+
+
+class ExplorationDetails(EvidenceDetails):
+    """The result of `kubeproof explore` for one scenario or model."""
+
+    workload: str | UnsetType = UNSET
+    """With `--all`, the row of the table."""
+    fault: str | UnsetType = UNSET
+    """With `--all`, the column of the table."""
+    complete: bool | UnsetType = UNSET
+    """Whether the search has visited every state within the bounds."""
+    counterexample: str | UnsetType | None = UNSET
+    """The path of the counterexample's Run; null without one."""
+    steps: int | UnsetType | None = UNSET
+    """The number of steps to the violation; null without one."""
+    loop: int | UnsetType = UNSET
+    """For a violation of liveness, the number of further steps that repeat forever."""
+    needs_all_steps: bool | UnsetType = UNSET
+    """True if the violation depends on the bounds, since a pruned step might lead to the goal."""
+    replay: str | UnsetType = UNSET
+    """The command that replays the counterexample."""
+    at: LastStep | UnsetType = UNSET
+    """The step that violates the property, in a control plane."""
+    prevention: str | UnsetType = UNSET
+    """What prevents the violation, if it is a forbidden hazard."""
+    walks: int | UnsetType = UNSET
+    """With `--walks`, the number of walks until the violation was found."""
+    observable: list[ExploredHazard] | UnsetType = UNSET
+    """The hazards of the model, reached or not."""
+    refines: dict[str, RefinementCounts] | UnsetType = UNSET
+    """The refinement check for each specification."""
+    bounds: dict[str, SearchBound] | UnsetType = UNSET
+    """The bounds that have pruned transitions, by the names of their settings."""
+    distinct: int | UnsetType = UNSET
+    """The number of distinct states."""
+    generated: int | UnsetType = UNSET
+    """The number of generated successors, including repeated ones."""
+    depth: int | UnsetType = UNSET
+    """The number of levels of the breadth-first search."""
+    levels: list[int] | UnsetType = UNSET
+    """The number of new states in each level."""
+    outside: int | UnsetType = UNSET
+    """The number of successors beyond the bounds."""
+    ends: int | UnsetType = UNSET
+    """The number of states without a successor."""
+    budgets: dict[str, int | None] | UnsetType = UNSET
+    """How often each limited event, such as a crash, may happen in one run; null for no limit."""
+    witnessed: dict[str, int] | UnsetType = UNSET
+    """The depth at which each witness or hazard was first reached."""
+    events: dict[str, int] | UnsetType = UNSET
+    """How often each event occurred."""
+    labels: dict[str, int] | UnsetType = UNSET
+    """How often each label of a step occurred."""
+    never: list[str] | UnsetType = UNSET
+    """The events and labels that never occurred."""
+    collision_probability: float | UnsetType = UNSET
+    """An upper bound for the probability that a collision of fingerprints has hidden a state."""
+    resumed: bool | UnsetType = UNSET
+    """Whether the search was resumed from a checkpoint."""
+    walked: int | UnsetType = UNSET
+    """With `--walks`, the number of steps taken."""
+    local_steps: int | UnsetType = UNSET
+    """The number of steps of single components that were computed, and not taken from a cache."""
+    local_step_seconds: float | UnsetType = UNSET
+    """The time spent on computing them."""
+    seed: int | UnsetType = UNSET
+    """With `--walks`, the seed."""
+    expected: Verdict | UnsetType = UNSET
+    """The verdict that the scenario expects."""
+    expected_property: str | UnsetType | None = UNSET
+    """The property that the scenario expects to be violated."""
+    as_expected: bool | UnsetType | None = UNSET
+    """Whether the outcome is the expected one; null if it is not, but options have changed the scenario."""
+    release: str | UnsetType = UNSET
+    """The release of Kubernetes that the reference has stood in for."""
+
+
+class BugDetails(Details):
+    """The result of `kubeproof bugs` for one documented bug. It holds if the bug is found, and nothing is found without it."""
+
+    bug: str
+    """The id of the bug."""
+    reference: str
+    """The source that documents it."""
+    fault: str
+    """Its cause: the injected bug, or the options that differ."""
+    engine: str
+    """The engine that has looked for it: `explore`."""
+    off: Verdict
+    """The verdict without the bug."""
+    on: Verdict
+    """The verdict with the bug."""
+    steps: int | None
+    """The length of the counterexample; null without one."""
+    states: int
+    """The number of states that were explored with the bug."""
+    counterexample: str | None
+    """The path of the counterexample's Run."""
+    refused_by: dict[str, str]
+    """For each specification, the guard that must reject a step with the bug."""
+    violation: str
+    """The message of the exploration with the bug."""
+    story: list[str]
+    """The steps of the counterexample."""
+    replay: str | None
+    """The command that replays them."""
+    release: str | UnsetType = UNSET
+    """The release of Kubernetes that the reference has stood in for."""

@@ -1,0 +1,48 @@
+"""The table of the kinds of result and the types of their details, for the schema and for reading details from JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import msgspec
+
+from kubeproof.conformance.run.details.campaign import CampaignDetails, ComponentDetails
+from kubeproof.conformance.run.details.check import CheckDetails
+from kubeproof.conformance.run.details.exploration import BugDetails, ExplorationDetails
+from kubeproof.conformance.run.details.manifests import ManifestsDetails
+from kubeproof.conformance.run.details.placement import PlacementDetails
+from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails
+from kubeproof.conformance.run.details.raft import ComparisonDetails, InteractionDetails
+from kubeproof.conformance.run.details.replay import ReplayDetails
+from kubeproof.conformance.run.details.simulation import SimulationDetails
+from kubeproof.conformance.run.details.store import StoreDetails
+from kubeproof.conformance.run.details.timing import TimingDetails
+from kubeproof.conformance.run.verdict import Details
+
+KINDS: Mapping[str, tuple[type[Details], ...]] = {
+    "check": (CheckDetails,),
+    "exploration": (ExplorationDetails,),
+    "manifests": (ManifestsDetails,),
+    "operator": (CampaignDetails,),
+    "conform": (ComponentDetails, StoreDetails),
+    "proof": (ProofDetails,),
+    "mutant": (MutantDetails,),
+    "simulation": (SimulationDetails,),
+    "replay": (ReplayDetails,),
+    "bug": (BugDetails,),
+    "comparison": (ComparisonDetails,),
+    "interaction": (InteractionDetails,),
+    "placement": (PlacementDetails,),
+    "timing": (TimingDetails,),
+    "requirement": (),
+}
+"""The types by `Result.kind`. A result of any kind may instead have plain Details, as when its input cannot be read."""
+
+
+def read_details(kind: str, fields: Mapping[str, object]) -> Details:
+    """Convert JSON values to the details of a kind. Raises msgspec.ValidationError if they do not fit."""
+    candidates: list[type[Details]] = [Details, *KINDS.get(kind, ())]
+    for type_ in candidates:
+        if fields.keys() <= set(type_.__struct_fields__):
+            return msgspec.convert(fields, type_)
+    raise msgspec.ValidationError(f"expected the fields of a result of the kind {kind}, got {', '.join(fields)}")

@@ -1,0 +1,158 @@
+"""The fields of a result of `kubeproof manifests`: each violation with its steps, its place in the files, and its fixes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from msgspec import UNSET, Struct, UnsetType, field
+
+from kubeproof.conformance.run.details.evidence import EvidenceDetails, PropertyViolation
+
+
+class Place(Struct, frozen=True):
+    """Where an object or an invariant is written."""
+
+    what: str
+    """The object or the invariant."""
+    file: str
+    """The file; `-` for standard input."""
+    line: int | None
+    """The line, if it is known."""
+    source: str | None = None
+    """The template from which Helm has rendered it."""
+
+
+class NodeState(Struct):
+    """A node after a step of a counterexample."""
+
+    zone: str
+    """Its zone."""
+    phase: str
+    """Its condition, such as `ready`."""
+
+
+class PodState(Struct):
+    """A pod after a step of a counterexample."""
+
+    workload: str
+    """The workload that owns it."""
+    node: str
+    """Its node; empty while it is pending."""
+    phase: str
+    """Its stage of life, such as `ready`."""
+    revision: int
+    """0 for the template that was installed, and higher for later ones."""
+    message: str
+    """Why it cannot be scheduled, start or become ready; otherwise empty."""
+
+
+class ClusterStep(Struct):
+    """A step of a counterexample, with what it changes."""
+
+    sentence: str
+    """What happens."""
+    nodes: dict[str, NodeState]
+    """The new or changed nodes."""
+    pods: dict[str, PodState | None]
+    """The new or changed pods; null for a deleted one."""
+
+
+class Suggestion(Struct):
+    """A change of the manifests that fixes a violation."""
+
+    what: str
+    """The change, in words."""
+    keeps_guarantee: bool = False
+    """Whether it was explored and has no drawback."""
+    drawback: str | None = None
+    """What it gives up."""
+    patch: str = ""
+    """YAML with a document for each changed or new object; empty if there is none."""
+    values: str | None = None
+    """The same change as values of the chart in YAML, if these can express it."""
+    explored_with: list[str] = field(default_factory=list)
+    """The events that were explored again with the change."""
+
+
+class ManifestViolation(PropertyViolation, kw_only=True):
+    """The violation of one property for one object, with its counterexample."""
+
+    object: str | None
+    """The object whose guarantee is violated; null for a custom invariant."""
+    file: str | None
+    """The file of the first place."""
+    line: int | None
+    """The line of the first place."""
+    places: list[Place]
+    """Where the workloads and the violated guarantee are written."""
+    start: ClusterStep
+    """The nodes and pods when the event starts."""
+    steps: list[ClusterStep]
+    """The steps to the violation."""
+    ending: list[str]
+    """What goes on after the last step: a loop, rejected requests, and pods that wait."""
+    counterexample: str | UnsetType | None = UNSET
+    """The path of its Run; null if none was written."""
+    suggestions: list[Suggestion] | UnsetType = UNSET
+    """The fixes. Those that keep the guarantee come first."""
+    suggestions_complete: bool | UnsetType | None = UNSET
+    """Whether the search for fixes has ended before a limit; null if there was no search."""
+    why_no_suggestion: str | UnsetType | None = UNSET
+    """Why no fix was found."""
+
+
+class AcceptedViolation(Struct):
+    """A violation that does not count, because the user accepts it or the deployed version has it, too."""
+
+    property: str
+    """The id of the property."""
+    object: str | None
+    """The object whose guarantee is violated."""
+    message: str
+    """What is wrong."""
+    reason: str
+    """Why it is accepted."""
+
+
+class RenderedChart(Struct):
+    """The Helm chart from which manifests were rendered."""
+
+    folder: str
+    """Its folder."""
+    values: list[str]
+    """The files of values."""
+
+
+class ManifestsDetails(EvidenceDetails):
+    """The result of `kubeproof manifests` for one event."""
+
+    event: str = ""
+    """The event, such as `drain`."""
+    distinct: int = 0
+    """The number of distinct states."""
+    complete: bool = False
+    """Whether the search has finished."""
+    counterexample: str | None = None
+    """The path of the first violation's Run."""
+    violations: list[ManifestViolation] = field(default_factory=list)
+    """A violation for each property and object."""
+    suggestions: list[Suggestion] = field(default_factory=list)
+    """The fixes of all violations."""
+    accepted_violations: list[AcceptedViolation] = field(default_factory=list)
+    """The violations that do not count."""
+    chart: RenderedChart | None = None
+    """The chart, if one was rendered."""
+    notes: list[str] = field(default_factory=list)
+    """Findings that are no violations."""
+    assumptions_made: list[str] = field(default_factory=list)
+    """What was assumed where the manifests do not decide."""
+    not_modelled: list[str] = field(default_factory=list)
+    """What the input has, but the search does not consider."""
+    release: str | UnsetType = UNSET
+    """The release of Kubernetes that the reference has stood in for."""
+
+
+def collect_suggestions(violations: Iterable[ManifestViolation]) -> list[Suggestion]:
+    """Return the suggestions of all violations. One that fixes several is listed once."""
+    by_text = {suggestion.what: suggestion for violation in violations for suggestion in violation.suggestions or ()}
+    return [*by_text.values()]

@@ -1,0 +1,76 @@
+"""The fields of the results of `kubeproof prove`: one for each property, or with `--mutants` for each incorrect protocol."""
+
+from __future__ import annotations
+
+from msgspec import UNSET, Struct, UnsetType
+
+from kubeproof.conformance.run.details.evidence import EvidenceDetails
+from kubeproof.conformance.run.verdict import Verdict
+
+
+class SpecificationState(Struct):
+    """A state in a run of a custom specification."""
+
+    step: str
+    """The action that leads to it; empty for the first state."""
+    state: dict[str, bool | str]
+    """The values, under names such as `holds(c1)`. Tuples that are false throughout the run are omitted."""
+
+
+class SolverDetails(EvidenceDetails, kw_only=True):
+    """The fields that proofs and mutants share."""
+
+    spec: str | None
+    """The specification; null if none has the requested property."""
+    solver: str = ""
+    """The SMT solver."""
+    sentence: str | UnsetType = UNSET
+    """What the property says, or what the mutant changes."""
+    picture: list[str] | UnsetType = UNSET
+    """The counterexample, as lines of text."""
+
+
+class ProofDetails(SolverDetails):
+    """The result of `kubeproof prove` for one property, or for one check that the specification is not vacuous."""
+
+    obligations: int = 0
+    """The number of proof obligations on which the property depends."""
+    proved: int = 0
+    """The number of those that were proven."""
+    source: str | UnsetType = UNSET
+    """Where the property is published."""
+    liveness: bool | UnsetType = UNSET
+    """True for a liveness property."""
+    strength: str | UnsetType = UNSET
+    """Whether the property is about the true state, about what an actor has observed, or holds eventually."""
+    assumes: list[str] | UnsetType = UNSET
+    """The assumptions under which it holds."""
+    rests_on: list[str] | UnsetType = UNSET
+    """The other properties and lemmas that its proof uses."""
+    outside_epr: list[str] | UnsetType = UNSET
+    """The obligations outside the decidable fragment EPR, each with its cycle of sorts."""
+    confirmed: int | UnsetType = UNSET
+    """With `--second-opinion`, the number of obligations that the second solver has proven, too."""
+    strengthening: str | UnsetType = UNSET
+    """The source code of the invariants that were found to complete the proof of a custom specification."""
+    counterexample: str | UnsetType | None = UNSET
+    """For a custom specification, the path of a Run that violates the property."""
+    loop: int | UnsetType = UNSET
+    """The number of steps at the end of that Run that repeat forever."""
+    steps: int | UnsetType = UNSET
+    """The number of steps of that Run."""
+    states: list[SpecificationState] | UnsetType = UNSET
+    """The states of that Run, or of the step for which induction fails."""
+
+
+class MutantDetails(SolverDetails):
+    """The result of `kubeproof prove --mutants` for one incorrect protocol. The verdict is about that protocol."""
+
+    mutant: str
+    """The name of the mutant."""
+    expected: Verdict
+    """The verdict that it must have."""
+    obligations: int | UnsetType = UNSET
+    """0 for a file that cannot be loaded."""
+    proved: int | UnsetType = UNSET
+    """0 for a file that cannot be loaded."""

@@ -1,0 +1,31 @@
+"""The fields of a result of `kubeproof replay`, which reproduces a Run on the reference or on real components."""
+
+from __future__ import annotations
+
+from msgspec import UNSET, UnsetType
+
+from kubeproof.conformance.run.details.evidence import EvidenceDetails
+from kubeproof.conformance.run.details.manifests import ManifestViolation
+
+
+class ReplayDetails(EvidenceDetails):
+    """The result of `kubeproof replay` for one Run. Its evidence has the steps of a counterexample."""
+
+    version: str | UnsetType | None = UNSET
+    """With `--real`, the version of Kubernetes; null if it was not started."""
+    attempts: int | UnsetType = UNSET
+    """With `--real`, how often the replay was tried."""
+    events: int | UnsetType = UNSET
+    """The number of events that were reproduced."""
+    steps: int | UnsetType | None = UNSET
+    """The length of the counterexample; null for any other Run."""
+    violations: list[ManifestViolation] | UnsetType = UNSET
+    """For a Run of `manifests`, the reproduced violation."""
+    field: str | UnsetType = UNSET
+    """The first field that differs, in the event at `line`."""
+    expected: str | UnsetType = UNSET
+    """Its value in the Run."""
+    seen: str | UnsetType = UNSET
+    """Its value in the replay."""
+    release: str | UnsetType = UNSET
+    """The release of Kubernetes that the reference has stood in for."""

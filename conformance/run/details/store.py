@@ -1,0 +1,46 @@
+"""The fields of a result of `kubeproof conform store`, which tests what Kubernetes needs of etcd or a replacement."""
+
+from __future__ import annotations
+
+from msgspec import Struct
+
+from kubeproof.conformance.run.verdict import Details
+
+
+class StoreNeed(Struct):
+    """The verdict on one behaviour of etcd."""
+
+    id: str
+    """The id of the behaviour."""
+    verdict: str
+    """`holds`, `violated`, `unknown`, or `ignored` for a difference that does not harm Kubernetes."""
+    message: str
+    """What the store did; empty if the need holds."""
+    required: bool
+    """Whether Kubernetes needs it."""
+    reason: str
+    """What breaks without it, or why it does not matter."""
+    source: str
+    """Where Kubernetes relies on it."""
+
+
+class IgnoredDifference(Struct):
+    """A difference from etcd that does not harm Kubernetes."""
+
+    id: str
+    """The id of the behaviour."""
+    message: str
+    """What the store did."""
+
+
+class StoreDetails(Details):
+    """The result of `kubeproof conform store`."""
+
+    version: str | None
+    """The version that the store reports."""
+    prefix: str
+    """The prefix of the keys that the checks have used."""
+    differences: list[IgnoredDifference]
+    """The harmless differences from etcd."""
+    needs: list[StoreNeed]
+    """A row for each checked behaviour."""
