@@ -27,6 +27,7 @@ setup(
         "kubeproof.conformance.record.kubernetes": ["everyday.ndjson"],
         "kubeproof.conformance.recorders": ["**/*.go", "*/go.*", "*/Cargo.*", "**/*.rs", "rustfmt.toml", "python/*.py"],
         "kubeproof.conformance.report": ["*.html", "*.css", "*.js"],
+        "kubeproof.conformance.run.details": ["*.schema.json"],
         "kubeproof.conformance.scenarios": ["*/*.yaml"],
         "kubeproof.conformance.systems.raft.interaction": ["testdata/*.txt"],
         "kubeproof.conformance.systems.raft.trace": ["*.schema.json"],

@@ -1,4 +1,4 @@
-"""Regenerates the JSON Schemas of Runs, facts and the node protocol from the types that read them: `python -m tools.schemas`."""
+"""Generates the JSON Schemas of Runs, facts, the node protocol and results from their types. `make docs` writes them."""
 
 from __future__ import annotations
 
@@ -12,11 +12,13 @@ from kubeproof.conformance.nodes import protocol
 from kubeproof.conformance.run.run import Event, Header
 from kubeproof.conformance.systems.raft.facts import lines as facts
 from kubeproof.conformance.systems.raft.trace import raft_events
+from tools import result_types
 
 FOLDER = Path(__file__).parents[1] / "conformance"
 STORED = FOLDER / "systems/raft/trace/run-v1.schema.json"
 STORED_FACTS = FOLDER / "systems/raft/trace/facts-v1.schema.json"
 STORED_NODE = FOLDER / "nodes/node-v1.schema.json"
+STORED_RESULT = FOLDER / "run/details/result-v1.schema.json"
 _DIALECT = "https://json-schema.org/draft/2020-12/schema"
 _REF = "#/$defs/{name}"
 
@@ -53,12 +55,23 @@ def node_schema() -> dict[str, Any]:
     }
 
 
+def result_schema() -> dict[str, Any]:
+    """One line of the output of `--json`."""
+    return {"$schema": _DIALECT, "title": "kubeproof result v1: one line", **result_types.build_schema()}
+
+
 def formatted(schema: Callable[[], dict[str, Any]] = run_schema) -> bytes:
     """A schema as it is stored."""
     return json.format(json.encode(schema(), order="deterministic"), indent=2) + b"\n"
 
 
-if __name__ == "__main__":
+def write_schemas() -> None:
+    """Write all schemas to their files."""
     STORED.write_bytes(formatted(run_schema))
     STORED_FACTS.write_bytes(formatted(facts_schema))
     STORED_NODE.write_bytes(formatted(node_schema))
+    STORED_RESULT.write_bytes(formatted(result_schema))
+
+
+if __name__ == "__main__":
+    write_schemas()

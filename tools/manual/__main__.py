@@ -1,7 +1,9 @@
-"""Rewrites the pages that are out of date, and prints their names."""
+"""Rewrites the JSON Schemas and the pages that are out of date, and prints the names of those pages."""
 
 from tools.manual.pages import DOCS, NAMES, current
+from tools.schemas import write_schemas
 
+write_schemas()
 for name in NAMES:
     path, text = DOCS / name, current(name)
     if not path.exists() or path.read_text() != text:

@@ -13,7 +13,7 @@ from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
 from kubeproof.impl.control_plane.faults import FAULTS
 from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.models import catalogue
-from tools.manual import bugs, commands, guarantees, language, operators, python, raft, scenarios, specifications
+from tools.manual import bugs, commands, guarantees, language, operators, python, raft, results, scenarios, specifications
 from tools.manual.markdown import code, table
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -49,6 +49,11 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     "reference/properties.md": {system: partial(scenarios.properties, system) for system in EXPLORED}
     | {"guarantees": guarantees.guarantees},
     "reference/python.md": {section: partial(python.tabulate, section) for section in python.SECTIONS},
+    "reference/results.md": {
+        "common fields": results.tabulate_common_fields,
+        "kinds": results.describe_kinds,
+        "parts": results.describe_parts,
+    },
     "reference/scenarios.md": {"scenarios": scenarios.sections},
     "reference/simulations.md": {
         "cluster faults": _glossary(("`--faults`", "what happens"), FAULTS),
