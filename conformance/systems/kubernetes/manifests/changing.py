@@ -1,4 +1,14 @@
-"""What a change does besides replacing objects: which updates are rejected, what pods lose, and which replicas are set."""
+"""Compares the deployed release with the new one, for `kubeproof manifests --from`.
+
+Applying a release does more than replace objects, and this module works out these side effects before any search:
+
+- The API server may reject an update, for example of an immutable field (`require_updates`).
+- Objects that the new release lacks are pruned, so pods may lose a ConfigMap, a key or a StorageClass (`derive_change`).
+- Writing or removing `replicas` overrides what an autoscaler has set (also `derive_change`).
+
+`reading` calls it, and passes the resulting `Change` to the search. A *saved* object comes from a dump of a cluster. A
+*stand-in* is the built-in workload that represents a custom resource.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +35,7 @@ NOT_PRUNED = {
     "argocd.argoproj.io/sync-options": "prune=false",
     "kustomize.toolkit.fluxcd.io/prune": "disabled",
 }
-"""Annotations, each with a part of its value, for which an object stays when a release no longer has it."""
+"""The annotations that protect an object from pruning, each with a substring that its value must contain."""
 BUILT_IN = {
     "ServiceAccount": ("default",),
     "ConfigMap": ("kube-root-ca.crt",),
@@ -36,12 +46,12 @@ WITH_IMMUTABLE_FIELDS = (
     *("configmaps", "secrets", "rolebindings", "clusterrolebindings", "ingressclasses", "endpointslices"),
     *("resourceclaims", "resourceclaimtemplates", "volumeattributesclasses"),
 )
-"""The resources that decide nothing in a search, and whose update can still be rejected."""
+"""The resources that do not affect a search, but whose update can still be rejected."""
 CLASSES = ("StorageClass", "PriorityClass", "RuntimeClass")
 LEFT_TO_OPERATOR = ("volumeClaimTemplates", "podManagementPolicy", "serviceName")
 """Immutable fields of a StatefulSet that stands in for a custom object. Its operator changes them without an update."""
 SECRET_MAKERS = ("Secret", "Certificate")
-"""How the names of custom kinds end whose controllers create a Secret: ExternalSecret, SealedSecret, VaultStaticSecret."""
+"""The suffixes of custom kinds whose controllers create a Secret: ExternalSecret, SealedSecret, VaultStaticSecret."""
 
 
 class Release(NamedTuple):
@@ -54,24 +64,24 @@ class Release(NamedTuple):
 
 def merge_workloads(old: Iterable[Found], new: Iterable[Found]) -> Iterator[Found]:
     """Yield the new objects, each workload as it is once it has been applied to the deployed one."""
-    deployed = {each.ref: each for each in old}
-    for each in new:
-        if each.kind.name not in ROLLING or each.ref not in deployed or each.is_saved:
-            yield each
-        elif _is_stand_in(each):
-            kept = {name: part for name, part in deployed[each.ref].value["spec"].items() if name in LEFT_TO_OPERATOR}
-            spec = {name: part for name, part in each.value["spec"].items() if name not in LEFT_TO_OPERATOR}
-            yield each._replace(value=each.value | {"spec": spec | kept})
+    deployed = {found.ref: found for found in old}
+    for found in new:
+        if found.kind.name not in ROLLING or found.ref not in deployed or found.is_saved:
+            yield found
+        elif _is_stand_in(found):
+            kept = {name: part for name, part in deployed[found.ref].value["spec"].items() if name in LEFT_TO_OPERATOR}
+            spec = {name: part for name, part in found.value["spec"].items() if name not in LEFT_TO_OPERATOR}
+            yield found._replace(value=found.value | {"spec": spec | kept})
         else:
-            yield each._replace(value=merge(deployed[each.ref], deployed[each.ref].value, each))
+            yield found._replace(value=merge(deployed[found.ref], deployed[found.ref].value, found))
 
 
 def find_demanding(old: Iterable[Found], new: Iterable[Found]) -> Iterator[Found]:
-    """Yield the objects that nodes are invented for. Pods of the deployed version must find theirs, too."""
-    latest = {each.ref: each for each in new}
-    for each in old:
-        if each.ref not in latest or _needs_other_nodes(each.value, latest[each.ref].value):
-            yield each
+    """Yield the objects for which the generated nodes must have capacity. The pods of the deployed version must fit, too."""
+    latest = {found.ref: found for found in new}
+    for found in old:
+        if found.ref not in latest or _needs_other_nodes(found.value, latest[found.ref].value):
+            yield found
     yield from latest.values()
 
 
@@ -82,34 +92,34 @@ def is_pruned(deployed: Found) -> bool:
 
 def require_updates(old: Release, new: Release, assumed: Sequence[Found], limits: Limits) -> None:
     """Raise InvalidInput for the first update that the API server rejects. Raises LimitReached."""
-    classes = {each.ref: each for each in (*assumed, *old.objects, *new.objects) if each.kind.name in CLASSES}
-    changed = [ref for ref, each in new.unread.items() if ref in old.unread and old.unread[ref].value != each.value]
-    deployed = {each.ref: each for each in (*old.objects, *_decode(old, changed))}
-    for each in (*new.objects, *_decode(new, changed)):
-        before = deployed.get(each.ref)
-        if not before or before.value == each.value or each.is_saved or _is_stand_in(each):
+    classes = {found.ref: found for found in (*assumed, *old.objects, *new.objects) if found.kind.name in CLASSES}
+    changed = [ref for ref, manifest in new.unread.items() if ref in old.unread and old.unread[ref].value != manifest.value]
+    deployed = {found.ref: found for found in (*old.objects, *_decode(old, changed))}
+    for after in (*new.objects, *_decode(new, changed)):
+        before = deployed.get(after.ref)
+        if not before or before.value == after.value or after.is_saved or _is_stand_in(after):
             continue
-        if each.kind.name != "HorizontalPodAutoscaler":  # It has no immutable field, and may be written in another version.
+        if after.kind.name != "HorizontalPodAutoscaler":  # It has no immutable field, and may be written in another version.
             limits.check()
-            require_update(before, each, classes.values())
+            require_update(before, after, classes.values())
 
 
 def derive_change(old: Release, new: Release) -> Change:
     """Return what applying the new version does to the references of pods, and to the replicas of autoscaled workloads."""
-    deployed = {each.ref: each for each in old.objects}
-    limits = autoscalers(new.objects)
+    deployed = {found.ref: found for found in old.objects}
+    autoscaled = autoscalers(new.objects)
     written = []
     resets = []
-    for each in new.objects:
-        if each.ref not in limits or each.ref not in deployed or each.is_saved:
+    for found in new.objects:
+        if found.ref not in autoscaled or found.ref not in deployed or found.is_saved:
             continue
-        replicas = _get_replicas(read_written(each))
-        if replicas is None and not keeps_replicas(deployed[each.ref]):
+        replicas = _get_replicas(read_written(found))
+        if replicas is None and not keeps_replicas(deployed[found.ref]):
             replicas = 1
         if replicas is not None:
-            written.append(each.ref)
-            if replicas != each.value["spec"].get("replicas"):
-                resets.append((each.ref, replicas))
+            written.append(found.ref)
+            if replicas != found.value["spec"].get("replicas"):
+                resets.append((found.ref, replicas))
     return Change(tuple(_find_missing(old, new)), tuple(written), tuple(resets))
 
 
@@ -126,16 +136,16 @@ def describe_change(change: Change, old: Release, new: Release) -> Iterator[str]
     for missing in change.missing:
         if missing.reference in used:
             yield f"{listed(map(str, used[missing.reference]))}: {missing.message}"
-    deployed = {each.ref: each for each in old.objects}
-    for each in new.objects:
-        before = deployed.get(each.ref)
-        if not before or "replicas" not in each.value.get("spec", {}) or _get_replicas(read_written(each)) is not None:
+    deployed = {found.ref: found for found in old.objects}
+    for after in new.objects:
+        before = deployed.get(after.ref)
+        if not before or "replicas" not in after.value.get("spec", {}) or _get_replicas(read_written(after)) is not None:
             continue
         if read_last_applied(before) is None:
-            yield f"the last manifest of {each.ref}, which the dump lacks, had no replicas: otherwise this one sets them to 1"
-    known = {*deployed, *[each.ref for each in new.objects], *old.unread, *new.unread, *_find_made_secrets(new)}
-    known.update([each.target for each in _find_users(old.objects)])
-    for target in dict.fromkeys([each.target for each in used]):
+            yield f"the last manifest of {after.ref}, which the dump lacks, had no replicas: otherwise this one sets them to 1"
+    known = {*deployed, *[found.ref for found in new.objects], *old.unread, *new.unread, *_find_made_secrets(new)}
+    known.update([reference.target for reference in _find_users(old.objects)])
+    for target in dict.fromkeys([reference.target for reference in used]):
         if target not in known and target.kind in (*SOURCES, "ServiceAccount") and not _is_built_in(target):
             yield f"{target} exists: the new version uses it, and neither version has it"
 
@@ -145,17 +155,17 @@ def note_server_side_apply(old: Release, new: Release) -> Iterator[str]:
 
     It keeps a defaulted `rollingUpdate`, which no manager owns. Kubernetes 1.34.3 does so even if the manifest sets it to null.
     """
-    deployed = {each.ref: each for each in old.objects}
-    for each in new.objects:
-        before = deployed.get(each.ref)
-        if not before or each.kind.name != "Deployment" or each.is_saved or _is_stand_in(each):
+    deployed = {found.ref: found for found in old.objects}
+    for after in new.objects:
+        before = deployed.get(after.ref)
+        if not before or after.kind.name != "Deployment" or after.is_saved or _is_stand_in(after):
             continue
-        if (before.value["spec"]["strategy"]["type"], each.value["spec"]["strategy"]["type"]) != ("RollingUpdate", "Recreate"):
+        if (before.value["spec"]["strategy"]["type"], after.value["spec"]["strategy"]["type"]) != ("RollingUpdate", "Recreate"):
             continue
         strategy = _get_mapping(_get_mapping(read_last_applied(before) or {}, "spec"), "strategy")
         if not strategy.get("rollingUpdate"):
             yield (
-                f"{each.ref} changes to Recreate, which server-side apply (Helm 4, Flux, kubectl apply --server-side) rejects "
+                f"{after.ref} changes to Recreate, which server-side apply (Helm 4, Flux, kubectl apply --server-side) rejects "
                 "while it has a defaulted rollingUpdate: first release a version that sets maxSurge and maxUnavailable, "
                 "or change the strategy once with kubectl patch and `rollingUpdate: null`"
             )
@@ -198,15 +208,17 @@ def _is_built_in(ref: Ref) -> bool:
 
 
 def _find_users(objects: Iterable[Found]) -> dict[Reference, list[Ref]]:
+    """Map everything that pod templates refer to onto the workloads that use it."""
     users: dict[Reference, list[Ref]] = {}
-    for each in objects:
-        if template := template_of(each.value):
-            for reference in dict.fromkeys(find_references(each.ref.namespace, template["spec"])):
-                users.setdefault(reference, []).append(each.ref)
+    for workload in objects:
+        if template := template_of(workload.value):
+            for reference in dict.fromkeys(find_references(workload.ref.namespace, template["spec"])):
+                users.setdefault(reference, []).append(workload.ref)
     return users
 
 
 def _find_made_secrets(release: Release) -> Iterator[Ref]:
+    """Yield the Secrets that controllers will create for the custom objects of a release."""
     for ref, manifest in release.unread.items():
         if ref.kind != "Secret" and ref.kind.endswith(SECRET_MAKERS):
             spec = _get_mapping(manifest.value, "spec")
@@ -215,12 +227,12 @@ def _find_made_secrets(release: Release) -> Iterator[Ref]:
 
 
 def _find_pruned(old: Release, new: Release) -> set[Ref]:
-    pruned = {each.ref for each in old.objects if is_pruned(each)}
+    pruned = {found.ref for found in old.objects if is_pruned(found)}
     for ref, manifest in old.unread.items():
         is_saved = not {"uid", "resourceVersion"}.isdisjoint(manifest.value["metadata"])
         if not is_saved and not has_annotation(manifest.value, NOT_PRUNED):
             pruned.add(ref)
-    pruned -= {*[each.ref for each in new.objects], *new.unread, *_find_made_secrets(new)}
+    pruned -= {*[found.ref for found in new.objects], *new.unread, *_find_made_secrets(new)}
     return {ref for ref in pruned if not _is_built_in(ref)}
 
 
@@ -254,9 +266,9 @@ def _explain_key(reference: Reference, old: Manifest | None, new: Manifest, *, w
 
 def _find_claims_without_class(old: Release, new: Release, pruned: set[Ref]) -> Iterator[Missing]:
     """Yield the claims that the change adds, and whose class it removes. Those that are bound need their class no more."""
-    deployed = {ref for each in old.objects for ref, _ in _find_claims(each)}
-    for each in new.objects:
-        for ref, spec in _find_claims(each):
+    deployed = {ref for found in old.objects for ref, _ in _find_claims(found)}
+    for found in new.objects:
+        for ref, spec in _find_claims(found):
             class_ = Ref("StorageClass", "", spec.get("storageClassName", ""))
             if class_ in pruned:
                 message = f"the change removes {class_} of {ref}"

@@ -1,4 +1,10 @@
-"""Counterexamples. The search knows states only up to symmetry, so each path is walked again with fixed names."""
+"""Turns a path that the search has found into a readable counterexample, and replays stored counterexamples.
+
+The search knows states only up to symmetry, so a pod or node has no stable identity along its path. `counterexample` therefore
+takes the path again from the start, with fixed names, and at each step picks a move whose result is equivalent to the next
+state of the path. `walk` does the same for the step keys in a Run file, so that `kubeproof replay` can confirm a violation
+without a search.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +39,7 @@ class Diverged(Exception):
 
 
 def counterexample(search: Search, event: str, finding: Finding, path: Path) -> Counterexample:
-    """The steps along a path that a search has found."""
+    """Return the counterexample for a path that a search has found."""
     run = _Run(search, event)
     canonical = search.world.topology.canonical
     for stage, states in enumerate(path):
@@ -44,6 +50,7 @@ def counterexample(search: Search, event: str, finding: Finding, path: Path) -> 
                 run.take(wanted)
             else:
                 run.take(next(move for move in run.moves() if canonical(move.state) == wanted))
+    # For a livelock, keep going until a state repeats, so that the counterexample contains the loop.
     while finding == RESTLESS and run.loop() is None:
         run.take(next(run.moves()))
     found = run.ended(finding)
@@ -60,16 +67,16 @@ def walk(
     subject: Ref | None,
     limits: Limits | None = None,
 ) -> Counterexample | None:
-    """Take recorded steps again, without a search and without symmetry. None if the named property does not fail then.
+    """Replay recorded steps, without a search and without symmetry. Return None if the named property does not fail then.
 
     Raises Diverged, InvalidInput and LimitReached.
     """
     cluster = Cluster(problem)
-    members = {Ref(*each) for each in group}
+    members = {Ref(*ref) for ref in group}
     if name in HAZARDS and not keys:
         hazards = find_counterexamples(cluster.inventory, event, name)
-        return next((each for each in hazards if each.violation.subject == subject), None)
-    workloads = [each for each in cluster.inventory.workloads if each.ref in members]
+        return next((hazard for hazard in hazards if hazard.violation.subject == subject), None)
+    workloads = [workload for workload in cluster.inventory.workloads if workload.ref in members]
     if not workloads or len(workloads) < len(members):
         raise InvalidInput("group", None, "expected workloads that are among the objects")
     scope = Scope(cluster, workloads, parse_event(event))
@@ -77,7 +84,7 @@ def walk(
     for index, key in enumerate(keys):
         while run.can_begin_next():
             run.begin_next()
-        move = next((each for each in run.moves(key.split(" ")[0]) if run.narration.key(each) == key), None)
+        move = next((candidate for candidate in run.moves(key.split(" ")[0]) if run.narration.key(candidate) == key), None)
         if move is None:
             raise Diverged(index, key)
         run.take(move)
@@ -88,7 +95,7 @@ def walk(
 
 
 class _Run:
-    """Steps from the first state on."""
+    """Takes moves from the initial state on, and records them as steps with fixed names."""
 
     def __init__(self, search: Search, event: str) -> None:
         self._search = search
@@ -100,7 +107,7 @@ class _Run:
         self._states: list[State] = [search.first]
 
     def moves(self, actor: str = "") -> Iterator[Move]:
-        """The moves that are possible now, of one actor or of all."""
+        """Return the moves that are possible now, of one actor or of all."""
         sources = self._search.moves[self._stage].sources(self.narration.state)
         return (move for _, source in sources for move in source if actor in ("", move.actor))
 
@@ -110,31 +117,33 @@ class _Run:
         self._states.append(move.state)
 
     def can_begin_next(self) -> bool:
-        """Whether this stage has come to rest, and there is another one."""
+        """Whether this stage has converged, and another one follows."""
         return self._stage + 1 < len(self._search.stages) and self._is_at_rest()
 
     def begin_next(self) -> None:
-        """Begin the next stage."""
+        """Start the next stage."""
         self._stage += 1
         self.narration.state = self._states[-1] = self._search.judge.begin(self.narration.state, self._search.stages[self._stage])
 
     def loop(self) -> int | None:
-        """The number of steps after which the state was the same as now, if it was."""
+        """Return the number of steps after which the current state first occurred, or None if it is new."""
         first = self._states.index(self._states[-1])
         return first if first < len(self._steps) else None
 
     def ended(self, finding: Finding) -> Counterexample | None:
-        """The counterexample, if the property fails now."""
+        """Return the counterexample if the property fails in the current state, and None otherwise."""
         world = self._search.world
         loop = self.loop() if finding == RESTLESS else None
         if finding == RESTLESS:
             violation = None if loop is None or self._can_rest() else self._restless(loop)
         else:
             found = self._search.violations(self._stage, self.narration.state, is_at_rest=self._is_at_rest())
-            violation = next((self._with_workloads(each) for each in found if (each.property, each.subject) == finding), None)
+            violation = next(
+                (self._with_workloads(failed) for failed in found if (failed.property, failed.subject) == finding), None
+            )
         if violation is None:
             return None
-        group = [each.ref for each in world.group.workloads]
+        group = [workload.ref for workload in world.group.workloads]
         blocked = [*self.narration.blocked(self._search.reconciling)]
         blocked += self._search.moves[self._stage].rejected(self.narration.state)
         return Counterexample(self._event, violation, tuple(group), self._start, tuple(self._steps), tuple(blocked), loop)
@@ -143,15 +152,16 @@ class _Run:
         return next(self.moves(), None) is None
 
     def _can_rest(self) -> bool:
+        """Whether a breadth-first search from here reaches a state without moves."""
         states = [self.narration.state]
-        seen = {*states}
+        visited = {*states}
         for state in states:
             moves = self._search.moves[self._stage].necessary(state)
             if not moves:
                 return True
             new = dict.fromkeys([self._search.world.topology.canonical(move.state) for move in moves])
-            states += [each for each in new if each not in seen]
-            seen.update(new)
+            states += [successor for successor in new if successor not in visited]
+            visited.update(new)
         return False
 
     def _restless(self, loop: int) -> Violation:
@@ -164,16 +174,17 @@ class _Run:
         )
 
     def _with_workloads(self, violation: Violation) -> Violation:
-        """A violation of a Service, a budget or an invariant with the workloads whose pods it is about."""
+        """Complete the violation of a Service, a budget or an invariant with the workloads whose pods it concerns."""
         world = self._search.world
         if violation.workloads:
             return violation
-        services, budgets = [[*map(ref_of, some)] for some in (world.group.services, world.group.budgets)]
+        services = [ref_of(service) for service in world.group.services]
+        budgets = [ref_of(budget) for budget in world.group.budgets]
         concerned = {
             template.workload
             for template in world.templates.all
-            if violation.subject in (None, *[services[each] for each in (*template.services, *template.former_services)])
-            or violation.subject in [budgets[each] for each in (*template.budgets, *template.former_budgets)]
+            if violation.subject in (None, *[services[index] for index in (*template.services, *template.former_services)])
+            or violation.subject in [budgets[index] for index in (*template.budgets, *template.former_budgets)]
         }
-        own = [each for number, each in enumerate(world.group.workloads) if number in concerned and not each.is_load]
-        return replace(violation, workloads=tuple([each.ref for each in own]))
+        own = [workload for number, workload in enumerate(world.group.workloads) if number in concerned and not workload.is_load]
+        return replace(violation, workloads=tuple([workload.ref for workload in own]))

@@ -1,4 +1,9 @@
-"""The effort of a search. It is counted and not measured, so that a verdict does not depend on the machine."""
+"""A deterministic work budget for the searches of `kubeproof manifests`.
+
+Large inputs cannot be searched to the end, so each search gets a budget. A budget in seconds would make verdicts depend on the
+speed of the machine, so work is counted in abstract units instead. The search calls `Effort.spend` as it goes. That raises
+`Exhausted` when the budget is used up, and periodically checks the user's time and memory limits.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +15,7 @@ CHECK_EVERY = 2000
 MEMORY = Limits(memory_limit_mb=4096)
 """Applies unless the user limits the memory, since a search keeps all its states for as long as its time limit lets it run."""
 GRACE_S = 2
-"""So long after a limit was reached, what has been found may still be told."""
+"""The extra seconds after a limit is reached, in which findings can still be turned into counterexamples."""
 
 
 class Exhausted(Exception):
@@ -18,7 +23,7 @@ class Exhausted(Exception):
 
 
 class Effort:
-    """A unit is about the work of one step whose calls of impl/ are remembered: some microseconds."""
+    """Counts the work of a search. A unit is about one step whose calls of `impl/` are memoized: a few microseconds."""
 
     def __init__(self, limits: Limits) -> None:
         self._limits = limits
@@ -28,11 +33,11 @@ class Effort:
         self._has_grace = False
 
     def allow(self, units: float) -> None:
-        """Allow so much more from now on."""
+        """Set the remaining budget to this many units."""
         self._end = self._spent + units
 
     def lift(self) -> None:
-        """Allow any effort, and a little time beyond the limits, so that what was found can still be told."""
+        """Remove the budget, and allow a little time beyond the user's limits, so that findings can still be reported."""
         self._end = inf
         self._has_grace = True
 

@@ -1,4 +1,9 @@
-"""Events: what happens to a cluster after the installation. `A+B` happen at once, `A,B` in turn."""
+"""The events that `kubeproof manifests` can explore, and the parser of `--event`.
+
+An *event* is something that happens to a cluster after the installation, such as a rollout, a drain or the loss of a zone.
+Events can be combined: `rollout+drain` happen concurrently, and `bad_rollout,undo` one after the other. `parse_event` turns
+such an expression into a sequence of `Stage`s, which always starts with the installation.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,7 @@ EVENTS = {
 }
 DEFAULT_EVENTS = ("install", "rollout", "drain", "upgrade", "node_loss", "zone_loss")
 DEFAULT_EVENTS_OF_CHANGE = tuple(dict.fromkeys(["rollout", *DEFAULT_EVENTS]))
-"""The change itself comes first."""
+"""The default events with `--from`. The rollout, which applies the change, comes first."""
 FAULTS = ("drain", "upgrade", "node_loss", "zone_loss")
 """The events that take nodes away."""
 
@@ -35,16 +40,16 @@ class Version(NamedTuple):
 
 INSTALLED = Version(0)
 EARLIER = Version(-1)
-"""That of the pods in a dump that a rollout has not yet replaced."""
+"""The version of those pods in a dump that an unfinished rollout has not yet replaced."""
 
 
 class Stage(NamedTuple):
-    """Events that happen at once. A stage begins when the one before it has come to rest."""
+    """Events that happen concurrently. A stage starts when the previous one has converged."""
 
     name: str
     events: tuple[str, ...] = ()
     versions: tuple[Version, ...] = ()
-    """Those that are applied, in this order."""
+    """The versions that the stage applies, in order."""
 
 
 INSTALL = Stage("install")
@@ -52,29 +57,31 @@ PARTS_MAX = 100
 
 
 def parse_event(text: str) -> tuple[Stage, ...]:
-    """The stages of an event, of which the first is the installation. Raises InvalidInput."""
+    """Return the stages of an event, of which the first is the installation. Raises InvalidInput."""
     stages = [INSTALL]
     history = [INSTALLED]
-    count = 0
+    rollouts = 0
     parts = [[name.strip() for name in part.split("+")] for part in text.split(",")]
     if sum(map(len, parts)) > PARTS_MAX:
         raise InvalidInput("--event", None, f"expected at most {PARTS_MAX} events in one, got {sum(map(len, parts)):,}")
-    for names in parts[1:] if parts[0] == ["install"] else parts:
+    if parts[0] == ["install"]:
+        del parts[0]
+    for names in parts:
         versions = []
         for name in names:
             _require_known(name)
             if name in ("rollout", "bad_rollout"):
-                count += 1
-                history.append(Version(count, is_bad=name == "bad_rollout"))
+                rollouts += 1
+                history.append(Version(rollouts, is_bad=name == "bad_rollout"))
                 versions.append(history[-1])
             elif name == "undo":
                 if len(history) < 2:
                     raise InvalidInput("--event", None, "expected a rollout before undo, as in bad_rollout,undo")
                 history.append(history[-2])
                 versions.append(history[-1])
-        if {*names} == {"failover"}:  # A leader at rest writes nothing, so its loss alone could show nothing.
-            count += 1
-            history.append(Version(count))
+        if {*names} == {"failover"}:  # An idle leader writes nothing, so a failover alone is explored during a rollout.
+            rollouts += 1
+            history.append(Version(rollouts))
             versions.append(history[-1])
         stages.append(Stage("+".join(names), tuple(names), tuple(versions)))
     return tuple(stages)
@@ -89,5 +96,5 @@ def _require_known(name: str) -> None:
     if name == "install":
         raise InvalidInput("--event", None, "expected install alone or first, as in install,drain")
     if name not in EVENTS:
-        hint = "".join(f"; did you mean {each}?" for each in get_close_matches(name, EVENTS, 1))
+        hint = "".join(f"; did you mean {similar}?" for similar in get_close_matches(name, EVENTS, 1))
         raise InvalidInput("--event", None, f"expected one of {', '.join(EVENTS)}, got {shortened(name)!r}{hint}")

@@ -1,4 +1,12 @@
-"""Explores a problem: each group under each event is a task, and their examinations add up to one outcome for each event."""
+"""Plans and runs the searches of `kubeproof manifests`, and merges their results into one `Outcome` per event.
+
+Searching all workloads at once would multiply their state spaces. So `explore` makes a `Task` of each independent group of
+workloads under each event, and can run the tasks in parallel. `_Plan` adds a joint task where that independence is in doubt: if
+groups may compete for capacity, or if they back the same Service.
+
+Tasks run in rounds of growing effort, so that one hard group cannot use up the time limit before the easy ones are decided. A
+property that remains undecided is `unknown`.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +37,7 @@ from kubeproof.conformance.workers.executor import Executor, InProcess
 THOROUGH = 5_000_000
 """The effort of a search without a time limit: about a minute."""
 GROWTH = 8
+"""The factor by which the effort grows from round to round."""
 NAMES_MAX = 3
 SEVERITY = (Verdict.HOLDS, Verdict.UNKNOWN, Verdict.VIOLATED)
 
@@ -43,7 +52,7 @@ class Task(NamedTuple):
 
 
 class Examiner:
-    """Does tasks. A forked process inherits what was derived from the problem; on another machine it is derived again."""
+    """Runs tasks, possibly in a worker. A forked worker inherits `cluster`; one on another machine derives it again."""
 
     def __init__(self, problem: Problem, limits: Limits, reductions: Reductions) -> None:
         self._arguments = problem, limits, reductions
@@ -53,19 +62,19 @@ class Examiner:
 
     @cached_property
     def cluster(self) -> Cluster:
-        """What all tasks share."""
+        """The analysis of the problem, which all tasks share."""
         return Cluster(*self._arguments[:2])
 
     def __call__(self, order: tuple[Task, int]) -> tuple[Task, Examination]:
-        (task, units) = order
-        (_, limits, reductions) = self._arguments
+        task, units = order
+        _, limits, reductions = self._arguments
         try:
             limits.check()
         except LimitReached as limit:
             # Even to find out which properties apply would take too long for thousands of tasks.
-            names = [*PROPERTIES, *[each.name for each in self.cluster.inventory.problem.invariants]]
+            names = [*PROPERTIES, *[invariant.name for invariant in self.cluster.inventory.problem.invariants]]
             return task, Examination(frozenset(["pods_placed"]), unfinished=frozenset(names), limit=str(limit))
-        workloads = [self.cluster.inventory.workloads[each] for each in task.workloads]
+        workloads = [self.cluster.inventory.workloads[number] for number in task.workloads]
         scope = Scope(self.cluster, workloads, parse_event(task.event))
         return task, examine(scope, task.event, units, limits, reductions, task.services)
 
@@ -97,13 +106,13 @@ def explore(
                 done += 1
                 if progress:
                     progress(done, done + remaining)
-        if not any(each.plan.open_tasks() for each in campaigns):
+        if not any(campaign.plan.open_tasks() for campaign in campaigns):
             break
-    return _combine([each.conclude() for each in campaigns], events)
+    return _combine([campaign.conclude() for campaign in campaigns], events)
 
 
 class _Campaign:
-    """The searches from one start."""
+    """The searches from one starting point (see `starts`)."""
 
     def __init__(self, start: Start, limits: Limits, reductions: Reductions) -> None:
         self._start = start
@@ -114,12 +123,12 @@ class _Campaign:
         self.plan = _Plan(cluster, self._possible, start.only, is_grouped=reductions.groups)
 
     def advance(self, units: int, executor: Executor | None) -> Iterator[int]:
-        """Give each open task so much effort. After each one, yield how many are known to remain."""
+        """Run each open task with `units` of effort. After each one, yield how many are known to remain."""
         tried: set[Task] = set()
-        while tasks := [each for each in self.plan.open_tasks() if each not in tried]:
+        while tasks := [task for task in self.plan.open_tasks() if task not in tried]:
             tried.update(tasks)
             runner = executor if executor and len(tasks) > 1 else InProcess()
-            examined = runner.over(self._examiner, [(each, units) for each in tasks], lambda: None)
+            examined = runner.over(self._examiner, [(task, units) for task in tasks], lambda: None)
             for number, (task, examination) in enumerate(examined, 1):
                 self.plan.note(task, examination)
                 yield len(tasks) - number
@@ -130,7 +139,7 @@ class _Campaign:
         outcomes = []
         for event, reason in self._impossible.items():
             outcome = Outcome(event, {}, reasons=(reason,)) if reason else self.plan.outcome(event)
-            marked = [replace(each, is_at_minimum=self._start.is_at_minimum) for each in outcome.counterexamples]
+            marked = [replace(example, is_at_minimum=self._start.is_at_minimum) for example in outcome.counterexamples]
             outcome = replace(outcome, counterexamples=tuple(marked))
             outcomes.append(outcome if reason else add_forbidden(cluster.inventory, outcome))
         assumed = *assumptions(cluster, [*map(parse_event, self._possible)]), *self._start.assumptions
@@ -141,23 +150,23 @@ class _Campaign:
 
 def _combine(explorations: Sequence[Exploration], events: Sequence[str]) -> Exploration:
     """Return what the explorations from several starts say together."""
-    outcomes = [outcome for each in explorations for outcome in each.outcomes]
+    outcomes = [outcome for part in explorations for outcome in part.outcomes]
     return Exploration(
-        tuple([reduce(_add_outcome, [each for each in outcomes if each.event == event]) for event in events]),
-        tuple(dict.fromkeys([text for each in explorations for text in each.assumptions])),
-        tuple(dict.fromkeys([note for each in explorations for note in each.not_modelled])),
-        tuple(dict.fromkeys([group for each in explorations for group in each.groups])),
-        tuple(dict.fromkeys([note for each in explorations for note in each.notes])),
+        tuple([reduce(_add_outcome, [part for part in outcomes if part.event == event]) for event in events]),
+        tuple(dict.fromkeys([text for part in explorations for text in part.assumptions])),
+        tuple(dict.fromkeys([note for part in explorations for note in part.not_modelled])),
+        tuple(dict.fromkeys([group for part in explorations for group in part.groups])),
+        tuple(dict.fromkeys([note for part in explorations for note in part.notes])),
     )
 
 
 def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
-    """A property holds if it does from both starts. Of two counterexamples for one object, the first one stays."""
+    """Merge the outcomes of two starts. The worse verdict wins, and the first counterexample for each object is kept."""
     verdicts = {**first.properties}
     for name, verdict in other.properties.items():
         verdicts[name] = max(verdict, verdicts.get(name, verdict), key=SEVERITY.index)
-    known = {(each.violation.property, each.violation.subject) for each in first.counterexamples}
-    new = [each for each in other.counterexamples if (each.violation.property, each.violation.subject) not in known]
+    known = {(found.violation.property, found.violation.subject) for found in first.counterexamples}
+    new = [found for found in other.counterexamples if (found.violation.property, found.violation.subject) not in known]
     return Outcome(
         first.event,
         verdicts,
@@ -172,13 +181,15 @@ def _add_outcome(first: Outcome, other: Outcome) -> Outcome:
 
 
 def _efforts(limits: Limits, effort: int | None) -> Iterator[int]:
-    """The effort of each round. A hard task thus cannot use up the time before the easy ones had theirs."""
+    """Yield the effort of each round. With a time limit, it grows until that limit stops the search."""
     if effort is not None:
         yield from sorted({min(effort, GLANCE), effort})
         return
     yield GLANCE
-    for power in count() if limits.has_time_limit else [0]:
-        yield THOROUGH * GROWTH**power
+    yield THOROUGH
+    if limits.has_time_limit:
+        for power in count(1):
+            yield THOROUGH * GROWTH**power
 
 
 def _shared_services(
@@ -188,14 +199,17 @@ def _shared_services(
     task_of = {workload: task for group, task in tasks.items() for workload in group}
     shared = {}
     for service, workloads in cluster.relations.backends().items():
-        members = sorted({task_of[each] for each in workloads if each in task_of})
-        if len(members) > 1 and any(each in chosen for each in members):
+        members = sorted({task_of[workload] for workload in workloads if workload in task_of})
+        if len(members) > 1 and any(task in chosen for task in members):
             shared[service] = members
     return shared
 
 
 class _Plan:
-    """The tasks of all events, and what is known of each."""
+    """The tasks of all events, and their results so far.
+
+    For each event, `_apart` has a task for each group, and `_together` the fallback task with all workloads.
+    """
 
     def __init__(self, cluster: Cluster, events: Sequence[str], only: Collection[Ref], *, is_grouped: bool) -> None:
         self._inventory = cluster.inventory
@@ -206,37 +220,41 @@ class _Plan:
         self._together: dict[str, Task] = {}
         self._shared: dict[str, dict[Ref, list[Task]]] = {}
         """For each event the Services of several groups, with the tasks of those."""
-        # Pods of other controllers stay load unless they can be preempted, or an invariant can see them.
+        # Pods of other controllers only take up capacity, unless they can be preempted or an invariant can read them.
         priorities = cluster.demand.priorities
-        sees_all = bool(cluster.inventory.problem.invariants)
-        highest = max([each for workload, some in priorities.items() if not workload.is_load for each in some], default=0)
-        involved = [each for each in self._workloads if sees_all or not each.is_load or min(priorities[each]) < highest]
+        has_invariants = bool(cluster.inventory.problem.invariants)
+        highest = max([priority for workload, own in priorities.items() if not workload.is_load for priority in own], default=0)
+        involved = [
+            workload
+            for workload in self._workloads
+            if has_invariants or not workload.is_load or min(priorities[workload]) < highest
+        ]
         for event in events:
             groups = cluster.relations.groups(parse_event(event))
-            everything = {*involved, *[each for group in groups for each in group]}
-            self._together[event] = Task(event, tuple(sorted([numbers[each] for each in everything])))
-            tasks = {group: Task(event, tuple([numbers[each] for each in group])) for group in groups}
-            apart = [task for group, task in tasks.items() if not only or any(each.ref in only for each in group)]
-            self._apart[event] = apart if is_grouped and not sees_all else [self._together[event]]
+            everything = {*involved, *[workload for group in groups for workload in group]}
+            self._together[event] = Task(event, tuple(sorted([numbers[workload] for workload in everything])))
+            tasks = {group: Task(event, tuple([numbers[workload] for workload in group])) for group in groups}
+            apart = [task for group, task in tasks.items() if not only or any(workload.ref in only for workload in group)]
+            self._apart[event] = apart if is_grouped and not has_invariants else [self._together[event]]
             self._shared[event] = {}
             if self._apart[event] == apart and len(parse_event(event)) > 1:
                 self._shared[event] = _shared_services(cluster, tasks, {*apart})
 
     def groups(self) -> tuple[tuple[Ref, ...], ...]:
-        """The workloads that were explored together, in any event."""
+        """Return the sets of workloads that were explored together, in any event."""
         return tuple(
-            dict.fromkeys([tuple([self._workloads[each].ref for each in task.workloads]) for task in sorted(self._known)])
+            dict.fromkeys([tuple([self._workloads[number].ref for number in task.workloads]) for task in sorted(self._known)])
         )
 
     def note(self, task: Task, examination: Examination) -> None:
-        """Take the result of a task. One that a limit has cut short does not replace an earlier one."""
+        """Record the result of a task. One that a limit has cut short replaces an earlier one only if it has found more."""
         earlier = self._known.get(task)
         if earlier and examination.limit and len(examination.counterexamples) <= len(earlier.counterexamples):
             examination = replace(earlier, limit=examination.limit, seconds=examination.seconds)
         self._known[task] = replace(examination, seconds=examination.seconds + (earlier.seconds if earlier else 0))
 
     def open_tasks(self) -> list[Task]:
-        """The tasks that have not been done, or for which more effort might decide a property."""
+        """Return the tasks that have not run yet, or for which more effort might decide a property."""
         tasks = []
         for event, apart in self._apart.items():
             together = self._together[event]
@@ -244,23 +262,23 @@ class _Plan:
                 continue
             needed = [*apart, *self._for_services(event)]
             tasks += needed
-            if any(self._known[each].crowded for each in needed if each in self._known):
+            if any(self._known[task].crowded for task in needed if task in self._known):
                 tasks.append(together)
-        return [each for each in dict.fromkeys(tasks) if self._is_open(each)]
+        return [task for task in dict.fromkeys(tasks) if self._is_open(task)]
 
     def _for_services(self, event: str) -> list[Task]:
-        """The tasks for each shared Service that no group is known to keep available: its groups, then all of them as one."""
+        """Return the tasks for each shared Service that no single group keeps available: first its groups, then their union."""
         tasks: list[Task] = []
         services: dict[tuple[int, ...], list[Ref]] = {}
         for service, members in self._shared[event].items():
-            known = [self._known[each] for each in members if each in self._known]
-            if any(service in each.kept for each in known):
+            known = [self._known[task] for task in members if task in self._known]
+            if any(service in examination.kept for examination in known):
                 continue
             tasks += members
             if len(known) == len(members):
-                workloads = sorted([number for each in members for number in each.workloads])
+                workloads = sorted([number for task in members for number in task.workloads])
                 services.setdefault(tuple(workloads), []).append(service)
-        return [*tasks, *[Task(event, workloads, tuple(some)) for workloads, some in services.items()]]
+        return [*tasks, *[Task(event, workloads, tuple(refs)) for workloads, refs in services.items()]]
 
     def _is_open(self, task: Task) -> bool:
         known = self._known.get(task)
@@ -269,32 +287,35 @@ class _Plan:
         return not known.limit and bool(known.unfinished)
 
     def outcome(self, event: str) -> Outcome:
-        """What is known of an event."""
-        joint = [each for each in self._for_services(event) if each.services and each in self._known]
+        """Merge the results of an event's tasks."""
+        joint = [task for task in self._for_services(event) if task.services and task in self._known]
         apart = {task: self._known[task] for task in (*self._apart[event], *joint)}
         whole = self._together[event]
         together = None if whole in apart else self._known.get(whole)
-        everything = [*apart.values(), *[together] * bool(together)]
-        if together and not together.unfinished:
+        everything = [*apart.values()]
+        if together:
+            everything.append(together)
+        if together and not together.unfinished:  # A complete joint search supersedes those of the groups.
             apart = {whole: together}
             together = None
         counterexamples, unknown, reasons = self._judged(apart, together)
-        excuses = [excuse(self._inventory, event, each.violation) for each in counterexamples]
-        counterexamples = [each for each, loss in zip(counterexamples, excuses, strict=True) if loss is None]
-        violated = {each.violation.property for each in counterexamples}
-        checked = violated.union(*[each.checked for each in apart.values()])
+        excuses = [excuse(self._inventory, event, found.violation) for found in counterexamples]
+        counterexamples = [found for found, loss in zip(counterexamples, excuses, strict=True) if loss is None]
+        violated = {found.violation.property for found in counterexamples}
+        checked = violated.union(*[result.checked for result in apart.values()])
         order = dict.fromkeys([*PROPERTIES, *sorted(checked)])
-        verdicts = {
-            name: Verdict.VIOLATED if name in violated else Verdict.UNKNOWN if name in unknown else Verdict.HOLDS
-            for name in order
-            if name in checked
-        }
-        outages = dict.fromkeys([ref for each in apart.values() for ref in each.outages])
+        verdicts = {}
+        for name in order:
+            if name in violated:
+                verdicts[name] = Verdict.VIOLATED
+            elif name in checked:
+                verdicts[name] = Verdict.UNKNOWN if name in unknown else Verdict.HOLDS
+        outages = dict.fromkeys([ref for result in apart.values() for ref in result.outages])
         notes = [Note(ref, f"{ref} has a single pod, so it can be without a ready one") for ref in outages]
-        counterexamples.sort(key=lambda each: [*order].index(each.violation.property))
-        states = sum(each.states for each in everything if each)
-        seconds = sum(each.seconds for each in everything if each)
-        losses = dict.fromkeys([*[loss for each in apart.values() for loss in each.losses], *filter(None, excuses)])
+        counterexamples.sort(key=lambda found: [*order].index(found.violation.property))
+        states = sum(result.states for result in everything)
+        seconds = sum(result.seconds for result in everything)
+        losses = dict.fromkeys([*[loss for result in apart.values() for loss in result.losses], *filter(None, excuses)])
         is_blocked = "upgrade" in event and "drain_ends" in violated and len(apart) > 1
         return Outcome(
             event, verdicts, tuple(counterexamples), tuple(notes), tuple(reasons), states, seconds, tuple(losses), is_blocked
@@ -303,16 +324,19 @@ class _Plan:
     def _judged(
         self, apart: dict[Task, Examination], together: Examination | None
     ) -> tuple[list[Counterexample], set[str], list[str]]:
-        """The counterexamples, the properties that are not decided for some group, and why."""
-        found = {(each.violation.property, each.violation.subject): each for each in together.counterexamples} if together else {}
+        """Return the counterexamples, the properties that are undecided for some group, and the reasons for that."""
+        found = {}
+        if together:
+            found = {(example.violation.property, example.violation.subject): example for example in together.counterexamples}
         unknown: set[str] = set()
         reasons: dict[str, list[Task]] = {}
         for task, examination in apart.items():
-            for each in examination.counterexamples if not examination.is_entangled else ():
-                found.setdefault((each.violation.property, each.violation.subject), each)
+            if not examination.is_entangled:
+                for example in examination.counterexamples:
+                    found.setdefault((example.violation.property, example.violation.subject), example)
             unknown |= examination.unfinished | examination.crowded
             if examination.is_entangled:
-                unknown = unknown.union(*[each.checked for each in apart.values()])
+                unknown = unknown.union(*[other.checked for other in apart.values()])
             if examination.unfinished:
                 cause = examination.limit or "a longer --time-limit lets it continue"
                 walks = ", and random walks found nothing more" if examination.states else ""
@@ -325,5 +349,6 @@ class _Plan:
         return [*found.values()], unknown, [text.replace("{}", self._named(tasks)) for text, tasks in reasons.items()]
 
     def _named(self, tasks: Sequence[Task]) -> str:
-        names = [str(self._workloads[each].ref) for task in tasks for each in task.workloads if not self._workloads[each].is_load]
+        workloads = [self._workloads[number] for task in tasks for number in task.workloads]
+        names = [str(workload.ref) for workload in workloads if not workload.is_load]
         return listed(names if len(names) <= NAMES_MAX + 1 else [*names[:NAMES_MAX], f"{len(names) - NAMES_MAX} other workloads"])

@@ -1,4 +1,9 @@
-"""What is left out is never `holds`: an owner of pods that was not explored makes an event unknown, until a user accepts that."""
+"""Downgrades `holds` to `unknown` if some pods of the input could not be explored.
+
+A custom resource may create pods through an operator that kubeproof does not know, or that a built-in workload (its *stand-in*)
+imitates only roughly. A pass would then be a false guarantee. After the search, `restrict` weakens each affected outcome, and
+tells the user how to accept the omission (`accepted`).
+"""
 
 from __future__ import annotations
 
@@ -20,12 +25,12 @@ def restrict(
     outcome: Outcome, left_out: Sequence[LeftOut], stand_ins: Sequence[StandIn], accepted: Sequence[Acceptance]
 ) -> Outcome:
     """Return an outcome without what it cannot claim: that a property holds, or that an inexact stand-in violates one."""
-    concerned = [each for each in left_out if _depends_on(outcome.event, each)]
+    concerned = [omitted for omitted in left_out if _depends_on(outcome.event, omitted)]
     if not concerned or not outcome.properties:
         return outcome
-    inexact = {each.ref for each in stand_ins if any(each.owner == other.ref for other in concerned)}
-    counterexamples = [each for each in outcome.counterexamples if inexact.isdisjoint(each.violation.workloads)]
-    violated = {each.violation.property for each in counterexamples}
+    inexact = {stand_in.ref for stand_in in stand_ins if any(stand_in.owner == other.ref for other in concerned)}
+    counterexamples = [example for example in outcome.counterexamples if inexact.isdisjoint(example.violation.workloads)]
+    violated = {example.violation.property for example in counterexamples}
     unaccepted = find_unaccepted(concerned, accepted, outcome.event)
     rest = Verdict.UNKNOWN if unaccepted else Verdict.HOLDS
     properties = {}
@@ -39,22 +44,22 @@ def restrict(
 
 
 def find_unaccepted(left_out: Sequence[LeftOut], accepted: Sequence[Acceptance], event: str) -> list[LeftOut]:
-    """Return what no user has accepted to be left out of an event."""
-    return [each for each in left_out if not any(acceptance.covers(LEFT_OUT, event, [each.ref]) for acceptance in accepted)]
+    """Return the omissions from an event that the user has not accepted."""
+    return [owner for owner in left_out if not any(acceptance.covers(LEFT_OUT, event, [owner.ref]) for acceptance in accepted)]
 
 
 def explain(left_out: Sequence[LeftOut]) -> str:
     """Return what was not explored, and the lines that accept it."""
-    by_ref = {each.ref: each for each in reversed(left_out)}
-    owners = [by_ref[ref] for ref in dict.fromkeys(each.ref for each in left_out)]
-    texts = [describe(each) for each in owners[:NAMED_MAX]]
+    by_ref = {owner.ref: owner for owner in reversed(left_out)}
+    owners = [by_ref[ref] for ref in dict.fromkeys(owner.ref for owner in left_out)]
+    texts = [describe(owner) for owner in owners[:NAMED_MAX]]
     if len(owners) > NAMED_MAX:
         texts.append(counted(len(owners) - NAMED_MAX, "other"))
     names: dict[str, list[str]] = {}
-    for each in owners:
-        names.setdefault(each.ref.kind.lower(), []).append(each.ref.name)
+    for omitted in owners:
+        names.setdefault(omitted.ref.kind.lower(), []).append(omitted.ref.name)
     objects = [f"{kind}/{own[0] if len(own) == 1 and own[0] else '*'}" for kind, own in names.items()]
-    entries = ", ".join(f'{{ property = "{LEFT_OUT}", object = "{each}", reason = "REASON" }}' for each in objects)
+    entries = ", ".join(f'{{ property = "{LEFT_OUT}", object = "{pattern}", reason = "REASON" }}' for pattern in objects)
     return (
         f"not explored: {listed(texts)}. To accept that, annotate {'it' if len(owners) == 1 else 'each'} with "
         f'`{ANNOTATION}: "{LEFT_OUT}: REASON"`, or add to kubeproof.toml `accept = [{entries}]`'
@@ -62,10 +67,10 @@ def explain(left_out: Sequence[LeftOut]) -> str:
 
 
 def describe(left_out: LeftOut) -> str:
-    """Return an owner with its place, and why it is left out."""
+    """Describe an omitted owner: its name, where it is defined, and why it is omitted."""
     ref = left_out.ref
-    place = f"{left_out.origin}: " if left_out.origin else ""
-    return f"{named(ref.kind, ref.name, ref.namespace)} ({place}{left_out.reason})"
+    location = f"{left_out.origin}: " if left_out.origin else ""
+    return f"{named(ref.kind, ref.name, ref.namespace)} ({location}{left_out.reason})"
 
 
 def _depends_on(event: str, left_out: LeftOut) -> bool:

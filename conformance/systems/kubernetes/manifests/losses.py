@@ -1,6 +1,12 @@
-"""What a failure takes away wherever the pods are. Such a loss is a note, and a violation only with --strict.
+"""Separates the unavoidable damage of a failure from the damage that better manifests would prevent.
 
-Whatever a failure takes beyond that is still a violation, so a note hides nothing that another placement would avoid.
+With six replicas in three zones, the loss of one zone can take two pods however they are placed. Reporting that as a violation
+of `maxUnavailable: 1` would not help anyone. Such a *loss* is a note, and a violation only with `--strict`. The same goes for a
+pod whose volume fails together with its node.
+
+Anything worse than the best placement is still a violation, so a note hides nothing that could be avoided. The properties get
+their lowered thresholds from `find_floors` and `find_tied_claims`, and `exploration` calls `excuse` on the remaining
+violations.
 """
 
 from __future__ import annotations
@@ -42,16 +48,18 @@ def count_survivors(scope: Scope, stage: Stage, pods: int) -> int:
 
 
 def find_floors(world: World, state: State, stage: Stage, budgets: Mapping[int, int]) -> Iterator[tuple[int, int]]:
-    """Yield each budget that no placement keeps in a stage, with the healthy pods that the best one leaves it."""
+    """Yield each budget that no placement can keep in a stage, with the healthy pods that the best placement preserves."""
     failures = find_failures([stage])
-    for number, required in budgets.items() if failures else ():
-        pods = [(world.templates.of(pod), place) for pod, place in world.hosts.ready_pods(state)]
-        pods = [(template, place) for template, place in pods if number in template.budgets]
+    if not failures:
+        return
+    for number, required in budgets.items():
+        pods = [(world.templates.of(pod), slot) for pod, slot in world.hosts.ready_pods(state)]
+        pods = [(template, slot) for template, slot in pods if number in template.budgets]
         floor = count_survivors(world.scope, stage, len(pods))
         if all(world.group.workloads[template.workload].ref.kind == "DaemonSet" for template, _ in pods):
             # The pods of a DaemonSet have only one placement, which is as uneven as the zones are.
-            crowds = Counter([_get_domain(world.topology.nodes[place], failures[0]) for _, place in pods])
-            floor = min(floor, len(pods) - max(crowds.values()))
+            pods_per_domain = Counter([_get_domain(world.topology.nodes[slot], failures[0]) for _, slot in pods])
+            floor = min(floor, len(pods) - max(pods_per_domain.values()))
         if floor < required:
             yield number, floor
 
@@ -65,8 +73,10 @@ def find_tied_claims(scope: Scope, workload: Workload) -> set[int]:
 
 
 def find_lost_claims(world: World, state: State, tied: set[int]) -> set[int]:
-    """Return those of some tied claims that a pod on a dead node has. Such a pod never terminates."""
-    dead = [pod for pod, place in world.hosts.pods(state) if world.hosts.phase(state, place) >= DEAD] if tied else []
+    """Return the `tied` claims that are held by a pod on a dead node. Such a pod never terminates."""
+    if not tied:
+        return set()
+    dead = [pod for pod, slot in world.hosts.pods(state) if world.hosts.phase(state, slot) >= DEAD]
     return tied.intersection([claim for pod in dead for claim in world.templates.of(pod).claims])
 
 
@@ -99,11 +109,11 @@ def _excuse_restart(inventory: Inventory, violation: Violation) -> Loss | None:
     The operator restarts that pod to update it. Its budget is there to stop evictions, and states no goal of the user.
     """
     subject = violation.subject
-    controlled = [ref_of(each) for each in inventory.of_kind("PodDisruptionBudget") if controller_of(each)]
+    controlled = [ref_of(budget) for budget in inventory.of_kind("PodDisruptionBudget") if controller_of(budget)]
     if subject is None or subject not in controlled:
         return None
-    workloads = [each for each in inventory.workloads if each.ref in violation.workloads]
-    if [(each.ref.kind, each.replicas(())) for each in workloads] != [("StatefulSet", 1)]:
+    workloads = [workload for workload in inventory.workloads if workload.ref in violation.workloads]
+    if [(workload.ref.kind, workload.replicas(())) for workload in workloads] != [("StatefulSet", 1)]:
         return None
     return Loss("budget_kept", subject, "only stops evictions: its operator restarts the single pod to update it")
 
@@ -116,11 +126,11 @@ def _excuse_peers(inventory: Inventory, violation: Violation) -> Loss | None:
     subject = violation.subject
     if subject is None:
         return None
-    is_headless = any(ref_of(each) == subject and each["spec"].get("clusterIP") == "None" for each in inventory.services)
-    workloads = [each for each in inventory.workloads if each.ref in violation.workloads]
+    is_headless = any(ref_of(service) == subject and service["spec"].get("clusterIP") == "None" for service in inventory.services)
+    workloads = [workload for workload in inventory.workloads if workload.ref in violation.workloads]
     if not is_headless or len(workloads) < 2 or subject in inventory.reroutings:
         return None
-    if any(each.ref.kind not in REPLICATED or each.replicas(()) > 1 for each in workloads):
+    if any(workload.ref.kind not in REPLICATED or workload.replicas(()) > 1 for workload in workloads):
         return None
     return Loss("available", subject, "is headless and only joins workloads of one pod each, which can all be down at once")
 
@@ -134,8 +144,10 @@ def _is_tied(scope: Scope, number: int, failures: Sequence[str]) -> bool:
     terms = node_terms(ObjectInfo(volume)) if volume else None
     if not terms:
         return False
-    near = [node for node in scope.inventory.nodes if any(term.labels.matches(node["metadata"]["labels"]) for term in terms)]
-    return any(len({_get_domain(node, domain) for node in near}) == 1 for domain in failures)
+    reachable_from = [
+        node for node in scope.inventory.nodes if any(term.labels.matches(node["metadata"]["labels"]) for term in terms)
+    ]
+    return any(len({_get_domain(node, domain) for node in reachable_from}) == 1 for domain in failures)
 
 
 def _get_domain(node: Json, domain: str) -> str | None:

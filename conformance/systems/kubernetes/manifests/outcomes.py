@@ -1,4 +1,11 @@
-"""What an exploration returns: a verdict for each event and property, and counterexamples with fixed names of nodes and pods."""
+"""The result types of the search behind `kubeproof manifests`.
+
+An `Exploration` has an `Outcome` for each event, with a verdict for each property. Each violation has a `Counterexample`: a
+list of `Step`s, each with its `Write`s and the `Placement` of pods on nodes after it.
+
+These types are plain data with fixed names for pods and nodes, unlike the compact states of the search. `incidents/` builds the
+reports from them.
+"""
 
 from __future__ import annotations
 
@@ -88,7 +95,7 @@ class Placement(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """What one actor does at once."""
+    """One atomic step of one actor."""
 
     stage: str
     """The part of the event to which the step belongs: `install`, `drain`, `rollout+drain`."""
@@ -96,9 +103,9 @@ class Step:
     """`user`, `drain`, `fault`, `scheduler`, `kubelet`, `autoscaler`, or a controller such as `deployment-controller`."""
     writes: tuple[Write, ...]
     placement: Placement
-    """After the step."""
+    """The placement after the step."""
     key: str
-    """Tells the step from the others that were possible. It is all that is needed to take the step again."""
+    """Identifies the step among those that were possible. A replay needs nothing else."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,7 +131,7 @@ class Counterexample:
     """The workloads that were explored together."""
     start: Placement
     steps: tuple[Step, ...]
-    """Those of the installation come first."""
+    """The steps of the installation come first."""
     blocked: tuple[Write, ...] = ()
     """What is tried and rejected in the last state: evictions, and creations of pods."""
     loop: int | None = None
@@ -134,7 +141,7 @@ class Counterexample:
 
     @property
     def identity(self) -> Identity:
-        """What tells its violation from others, also in another version of the objects."""
+        """The key that identifies the violation, also in another version of the objects."""
         return self.event, self.violation.property, self.violation.subject
 
 
@@ -156,7 +163,7 @@ class Loss(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What one event can do."""
+    """The verdicts and findings of one event."""
 
     event: str
     properties: Mapping[str, Verdict]
@@ -183,4 +190,4 @@ class Exploration:
     not_modelled: tuple[Note, ...] = ()
     groups: tuple[tuple[Ref, ...], ...] = ()
     notes: tuple[Note, ...] = ()
-    """Those that are about the manifests, whatever the event."""
+    """The notes about the manifests themselves, which apply to every event."""
