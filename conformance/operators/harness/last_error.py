@@ -1,4 +1,8 @@
-"""Finds the last error in the output of a program in Go, Python, Java or Rust, without its stack trace."""
+"""Extracts the last error from the output of a Go, Python, Java or Rust process, without its stack trace.
+
+When the operator under test crashes, the report should say why in one line. The last line of output is usually just a stack
+frame. So this searches backwards for a panic, an exception or a log entry of level error, and adds its root cause.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +40,7 @@ def _read_error(line: str, rest: Sequence[str]) -> list[str]:
         return [line]
     if RUST_PANIC.match(line):  # Since Rust 1.73 the message has a line of its own.
         return [" ".join([line, *rest[:1]]) if line.endswith(":") else line]
-    messages = [each for each in rest if not FRAME.match(each)]
+    messages = [later for later in rest if not FRAME.match(later)]
     if line.endswith(TRACEBACK):
         return messages[:1]
     if ERROR.match(line):

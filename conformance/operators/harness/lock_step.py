@@ -1,7 +1,11 @@
-"""Lock step: only one of the operator, a built-in component and the harness acts at a time.
+"""The scheduler of the operator harness: it lets only one of the operator, a built-in component and the harness act at a time.
 
-The operator goes first, until it has no more requests. It gets the event of its own write before the response, so its cache is
-never behind unless a fault says so. Then a component makes one request, and so on.
+A real process and a cluster would normally race, and no two runs would be alike. In lock step, the operator's requests are
+served only when it is idle, in a fixed order, until it has no more. Then a built-in component makes one request, the operator
+gets the resulting events, and so on.
+
+The operator receives the event of its own write before the response, so its informer cache is never stale unless a fault
+*holds* its watches. Limits on requests and writes detect hot loops. play.py drives this loop and injects the faults.
 """
 
 from __future__ import annotations
@@ -25,16 +29,18 @@ from kubeproof.impl.apiserver.watch import Event
 
 SLICE_S = 0.05
 """Sleep is counted in pieces, after each of which the operator must be found idle."""
-SLICE_SHARE, SLICE_MAX_S = 0.25, 0.5
-"""In a long silence a piece is this share of it, up to this time. A request ends a piece at once."""
+SLICE_SHARE = 0.25
+SLICE_MAX_S = 0.5
+"""In a long silence a piece is that share of it, up to this time. A request ends a piece immediately."""
 TURN_MAX = 100
 """The requests of the operator after which the components get a turn."""
-BURST_MAX, WRITES_MAX = 2000, 1000
+BURST_MAX = 2000
+WRITES_MAX = 1000
 """So many requests without a pause, or writes of the operator in one step, are a hot loop."""
 STALE_MAX = 40
-"""The operator's writes after which held watches must go on. A read counts a tenth, to create an object again ten.
+"""The number of the operator's writes after which held watches must resume. A read counts 0.1, and a repeated creation 10.
 
-An operator that still sees a deleted owner and the garbage collector would undo each other for ever.
+Without a limit, the garbage collector and an operator whose cache has a deleted owner would undo each other forever.
 """
 RELEASED_MAX = 500
 """The held events that are delivered one by one."""
@@ -68,16 +74,16 @@ class LockStep:
 
     @property
     def leader(self) -> Replica:
-        """The newest replica."""
+        """The latest replica."""
         return self.replicas[-1]
 
     @property
     def is_too_stale(self) -> bool:
-        """Whether held watches must go on."""
+        """Whether held watches must resume."""
         return self.staleness > STALE_MAX
 
     def arrived(self, replica: Replica, call: Call) -> None:
-        """Take note of a request, and serve it at once if it is in the background."""
+        """Note a new request. A background request is served immediately, outside of the lock step."""
         if self._service.is_background(call) and not replica.is_paused:
             replica.endpoint.calls.remove(call)
             outcome = self._service.begin(replica, call, is_leader=replica is self.leader)
@@ -96,17 +102,16 @@ class LockStep:
     # ---- turns
 
     async def work(self, turns: Iterator[None] | None = None) -> None:
-        """Let the operator and the components work, until none has anything to do at this time or watches must go on."""
+        """Alternate between the operator and the components, until all are idle or held watches must resume."""
         while True:
             has_more = await self.drain()
-            count = len(self._cluster.writes)
-            seen = count
+            write_count = len(self._cluster.writes)
             is_active = False
             for _ in turns or self._cluster.components.settle():
                 is_active = True
-                if len(self._cluster.writes) > seen and self.deliver() and not self.is_too_stale:
+                if len(self._cluster.writes) > write_count and self.deliver() and not self.is_too_stale:
                     has_more = await self.drain()
-                seen = len(self._cluster.writes)
+                write_count = len(self._cluster.writes)
             turns = None
             if not has_more:
                 self._cluster.note_settled(is_any_cache_stale=self._is_any_cache_stale())
@@ -116,7 +121,7 @@ class LockStep:
                 return
 
     def _is_any_cache_stale(self) -> bool:
-        is_behind = any(each.held or each.stale for each in self.replicas if not each.is_killed or each.is_paused)
+        is_behind = any(replica.held or replica.stale for replica in self.replicas if not replica.is_killed or replica.is_paused)
         return is_behind or self.expects_stale_restart
 
     def _note_observed(self) -> None:
@@ -138,20 +143,20 @@ class LockStep:
         return True
 
     async def sleep(self, seconds: float) -> None:
-        """Wait for a request, but not longer than the replicas sleep for this time. They must be idle."""
+        """Wait for a request, for at most this much idle time of the replicas. They must be idle at the start."""
         while True:
             piece_s = min(seconds, max(SLICE_S, SLICE_SHARE * self.silence.silent_s), SLICE_MAX_S)
-            begun = self._loop.time()
+            started = self._loop.time()
             self._arrival = self._loop.create_future()
             timer = self._loop.call_later(piece_s, self._wake)
             await self._arrival
             timer.cancel()
             self._is_idle = False
-            self.silence.slept(min(piece_s, self._loop.time() - begun))
+            self.silence.slept(min(piece_s, self._loop.time() - started))
             if (seconds := seconds - piece_s) <= 0:
                 return
             await self.idle()
-            if any(each.endpoint.calls for each in self._running()):
+            if any(replica.endpoint.calls for replica in self._running()):
                 return
 
     def _wake(self) -> None:
@@ -172,7 +177,7 @@ class LockStep:
                 raise replica.endpoint.error
 
     async def result(self, result: Response | asyncio.Task[Response] | None) -> Response:
-        """The response to a request. A webhook may have requests of its own, which are served meanwhile."""
+        """Return the response to a request. If it waits for a webhook, that webhook's own requests are served meanwhile."""
         while isinstance(result, asyncio.Task) and not result.done():
             if not await self._serve_waiting():
                 await self._await_webhook()
@@ -184,12 +189,12 @@ class LockStep:
         self._is_idle = False
 
     def _running(self) -> list[Replica]:
-        return [each for each in self.replicas if not (each.is_paused or each.is_killed)]
+        return [replica for replica in self.replicas if not (replica.is_paused or replica.is_killed)]
 
     # ---- events
 
     def deliver(self) -> bool:
-        """Judge the new writes, and send the events of the watches that are not held. Returns whether there were any."""
+        """Check the new writes, and send the events of the watches that are not held. Return whether there were any."""
         if self._log.judge_writes():
             self.silence.changed()
         has_sent = False
@@ -206,9 +211,10 @@ class LockStep:
         return has_sent
 
     async def release(self, replica: Replica, *, is_batch: bool = False) -> None:
-        """Let held watches go on. Their events come one by one, the oldest first, or in a batch that races with the workers."""
-        for _ in range(0 if is_batch else RELEASED_MAX):
-            waiting = [each for each in self._streams(replica) if each.backlog and replica.holds(each)]
+        """Resume held watches. Their events come one by one, the oldest first, or in a batch that races with the workers."""
+        single_events_max = 0 if is_batch else RELEASED_MAX
+        for _ in range(single_events_max):
+            waiting = [stream for stream in self._streams(replica) if stream.backlog and replica.holds(stream)]
             if not waiting or replica.is_paused:
                 break
             self._send(replica, min(waiting, key=_next_version))
@@ -224,9 +230,9 @@ class LockStep:
 
     def list_held(self, replica: Replica) -> list[Stream]:
         """Return the watch of each event that waits for a replica, the oldest first. Those about Leases are omitted."""
-        streams = [each for each in self._streams(replica) if each.resource not in (LEASES, *UNRECORDED)]
+        streams = [stream for stream in self._streams(replica) if stream.resource not in (LEASES, *UNRECORDED)]
         events = [(_version_of(event), stream) for stream in streams for event in stream.backlog]
-        return [stream for _, stream in sorted(events, key=lambda each: (each[0], each[1].resource))]
+        return [stream for _, stream in sorted(events, key=lambda pair: (pair[0], pair[1].resource))]
 
     def send_held(self, replica: Replica, stream: Stream) -> None:
         """Send the oldest event of a held watch."""
@@ -241,8 +247,8 @@ class LockStep:
                     self._send(replica, stream)
 
     def _streams(self, replica: Replica) -> list[Stream]:
-        """The open watches of a replica, with all their events in their backlogs."""
-        streams = replica.endpoint.streams = [each for each in replica.endpoint.streams if not each.has_ended]
+        """Move new events into the backlogs of a replica's open watches, and return those watches."""
+        streams = replica.endpoint.streams = [stream for stream in replica.endpoint.streams if not stream.has_ended]
         for stream in streams:
             if stream.has_changes:
                 stream.has_changes = False
@@ -264,7 +270,7 @@ class LockStep:
         """Serve the requests that wait once the replicas are idle, in an order that does not depend on their threads."""
         await self.idle()
         waiting = [(replica, call) for replica in self._running() for call in replica.endpoint.calls]
-        for replica, call in sorted(waiting, key=lambda each: (each[0].number, each[1].request.path, each[1].request.method)):
+        for replica, call in sorted(waiting, key=lambda pair: (pair[0].number, pair[1].request.path, pair[1].request.method)):
             if call in replica.endpoint.calls and not replica.is_paused:
                 replica.endpoint.calls.remove(call)
                 await self.serve(replica, call)
@@ -312,16 +318,18 @@ class LockStep:
 
 
 def _staleness(outcome: Outcome) -> float:
-    """How much a request with held watches counts towards STALE_MAX."""
+    """Return how much a request that is made with held watches counts towards STALE_MAX."""
     point = outcome.point
     is_undone = point and point.verb == "create" and point.number > 1 and not point.name.endswith("*")
-    return 10 if is_undone else 1 if outcome.has_written else 0.1
+    if is_undone:
+        return 10
+    return 1 if outcome.has_written else 0.1
 
 
 def _title(call: Call) -> str:
-    wanted = call.attributes
-    resource = "/".join(filter(None, (call.resource, wanted.subresource))) or call.request.path
-    return " ".join(filter(None, (wanted.verb, resource, "/".join(filter(None, (wanted.namespace, wanted.name))))))
+    attributes = call.attributes
+    resource = "/".join(filter(None, (call.resource, attributes.subresource))) or call.request.path
+    return " ".join(filter(None, (attributes.verb, resource, "/".join(filter(None, (attributes.namespace, attributes.name))))))
 
 
 def _next_version(stream: Stream) -> tuple[int, str]:

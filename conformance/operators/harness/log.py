@@ -1,4 +1,9 @@
-"""Keeps the timeline of a test, and shows each write to the judge."""
+"""Collects the timeline of one operator test, and passes each write to the check of the invariants.
+
+The timeline has the steps, faults, process starts and exits, error responses and the operator's output. Each entry notes its
+position among the cluster's writes, so that a report can interleave the two. Output is capped, since an operator in a hot loop
+may print without end. `Ended` is the exception by which any part of the harness stops a test early.
+"""
 
 from __future__ import annotations
 
@@ -11,11 +16,11 @@ from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.server import only_updates_times
 
 LINES_MAX = 400
-"""Of the log lines and error responses of a step, so many are kept from its beginning, and as many from the end of the test."""
+"""How many log lines and error responses are kept from the start of each step, and again from the end of the test."""
 
 
 class Ended(Exception):
-    """The test cannot go on."""
+    """Stops a test early, with the reason."""
 
     def __init__(self, ending: Ending) -> None:
         super().__init__(ending.message)
@@ -23,11 +28,11 @@ class Ended(Exception):
 
 
 class Log:
-    """What a test has observed beside the writes, which the cluster records."""
+    """What a test has observed in addition to the writes, which the cluster records."""
 
     def __init__(self, cluster: Cluster, judge: Judge | None, title: str) -> None:
         self.title = title
-        """What sentences call the tested command."""
+        """The name of the tested command in messages."""
         self.rests: dict[tuple[int, int], None] = {}
         """As in a Record."""
         self.observed: set[tuple[int, str]] = set()
@@ -35,7 +40,7 @@ class Log:
         self.silences_s: list[float] = []
         """How long the operator was idle before each of its writes."""
         self.judged = 0
-        """The number of writes that the judge has seen."""
+        """The number of writes that have been checked."""
         self._cluster = cluster
         self._judge = judge
         self._objects = dict(cluster.objects)
@@ -58,17 +63,20 @@ class Log:
         number = replica if isinstance(replica, int) else replica.number
         self._count += 1
         is_line = kind in ("log", "error", "stub")
-        self._lines[step] += is_line
-        is_surplus = is_line and self._lines[step] > LINES_MAX
+        if is_line:
+            self._lines[step] += 1
         entry = Entry(step, len(self._cluster.writes), kind, text, number)
-        (self._latest if is_surplus else self._entries).append((self._count, entry))
+        if is_line and self._lines[step] > LINES_MAX:
+            self._latest.append((self._count, entry))
+        else:
+            self._entries.append((self._count, entry))
 
     def warn(self, text: str) -> None:
         """Note something that the cluster has left out."""
         self.warnings[text.removeprefix("warning: ")] = None
 
     def operator_writes(self) -> int:
-        """The number of the operator's writes in this step that were judged."""
+        """Return the number of the operator's writes in this step that have been checked."""
         return self._writes[self._cluster.step]
 
     def judge_writes(self) -> bool:
@@ -76,7 +84,8 @@ class Log:
         has_changed = False
         for write in self._cluster.writes[self.judged :]:
             self.judged += 1
-            self._writes[write.step] += write.actor == OPERATOR
+            if write.actor == OPERATOR:
+                self._writes[write.step] += 1
             has_changed = has_changed or not only_updates_times(write.old, write.new)
             if write.new:
                 self._objects[write.key] = write.new
@@ -88,7 +97,7 @@ class Log:
         return has_changed
 
     def ended(self, reason: Reason, problem: str, replica: Replica | None = None) -> Ended:
-        """The end of the test, with the last output of a replica."""
+        """Return the exception that ends the test, with the last output of a replica."""
         if replica:
             output = replica.process.last_output()
             problem += f"; its last output: {output}" if output else "; it has printed nothing"

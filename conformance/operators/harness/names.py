@@ -1,4 +1,9 @@
-"""The cluster's DNS: the addresses that names of Services and pods have, and the responses to queries (RFC 1035)."""
+"""A minimal cluster DNS (RFC 1035) for the operator under test, in place of CoreDNS.
+
+Many operators connect to the application that they manage, by a name such as `db.default.svc.cluster.local`. This module
+resolves the names of Services and pods from the test cluster's objects, encodes the DNS responses, and writes the resolv.conf
+that directs the operator here. network.py owns the socket.
+"""
 
 from __future__ import annotations
 
@@ -88,5 +93,5 @@ def respond(query: bytes, resolve: Callable[[str], list[str]]) -> bytes:
     flags = AUTHORITATIVE_RESPONSE if addresses else AUTHORITATIVE_RESPONSE | NO_SUCH_NAME
     if query[end - 4 : end] != struct.pack("!2H", A, IN):
         addresses = []
-    answers = [struct.pack("!3HIH4s", TO_QUESTION, A, IN, 0, 4, socket.inet_aton(each)) for each in addresses[:ANSWERS_MAX]]
+    answers = [struct.pack("!3HIH4s", TO_QUESTION, A, IN, 0, 4, socket.inet_aton(address)) for address in addresses[:ANSWERS_MAX]]
     return HEADER.pack(query[:2], flags, 1, len(answers), 0, 0) + query[HEADER.size : end] + b"".join(answers)

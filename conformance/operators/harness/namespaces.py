@@ -1,7 +1,11 @@
-"""A program that makes Linux namespaces for the harness, and starts processes in them. It imports only the standard library.
+"""A tiny container runtime: a helper process that creates Linux namespaces and starts commands in them.
 
-The harness cannot do so itself: a process with threads may not enter a user namespace (unshare(2)), and none can leave one.
-A request is a list in JSON, the name of a method of Runtime with its arguments. Open files travel with it, as in unix(7).
+The namespaces make an operator believe that it runs in a pod, with its own network, host name and service account files, and
+need no root. The harness cannot create them itself: a process with threads may not enter a user namespace (unshare(2)), and no
+process can leave one.
+
+pod.py starts this script, which imports only the standard library, and calls it over a Unix socket. A request is a JSON list
+with the name of a method of `Runtime` and its arguments. File descriptors travel with it, as in unix(7).
 """
 
 from __future__ import annotations
@@ -30,9 +34,10 @@ MS_SLAVE = 0x80000
 
 
 class Runtime:
-    """Raises OSError if the system forbids namespaces. A method gets the files of its request, and returns a number.
+    """The operations that the harness can request. The constructor raises OSError if the system forbids namespaces.
 
-    That of a method whose name starts with `open` is a file.
+    Each method gets the file descriptors of its request, and returns a number. If its name starts with `open`, that number is a
+    file descriptor to send back.
     """
 
     def __init__(self) -> None:
@@ -133,7 +138,7 @@ def send(channel: socket.socket, message: object, files: list[int]) -> None:
 
 
 def main(channel: socket.socket) -> None:
-    """Respond to each request with its result and its error, until the harness is gone. The first response is to the start."""
+    """Report whether the start succeeded, then respond to each request with [result, error] until the harness exits."""
     try:
         runtime = Runtime()
     except OSError as error:

@@ -1,4 +1,10 @@
-"""The network of one test. In the pod of each replica it resolves names, and relays connections to the stubs."""
+"""The pod network of one operator test: DNS, and TCP proxies from cluster addresses to stubs.
+
+The test cluster runs no real containers. An operator that connects to its application needs a *stub*, a user's command that
+stands in for it (`--stub`). Inside each replica's network namespace, this module responds to DNS queries (names.py), listens on
+the addresses of the matching pods and Services (routes.py), and relays connections to the stubs (stubs.py). The listeners
+follow the cluster as pods and Services change.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +35,7 @@ Dial = Callable[[], Awaitable[socket.socket]]
 
 
 class Relay:
-    """Passes each connection to a listener on. `on_failure` is told of a stub that fails."""
+    """A TCP proxy that forwards each connection of a listener to what `dial` opens. `on_failure` is told if a stub fails."""
 
     def __init__(self, listener: socket.socket, dial: Dial, on_failure: Callable[[InvalidInput], None]) -> None:
         self._listener = listener
@@ -86,7 +92,7 @@ class _Attachment:
 
 
 class Network:
-    """`objects` are those of the cluster at any time. `folder` is the test's own."""
+    """The DNS servers and relays of all replicas. `objects` is a live view of the cluster, and `folder` belongs to this test."""
 
     def __init__(self, operator: Operator, stubs: Stubs, objects: Mapping[Key, Object], folder: Path) -> None:
         given = operator.surroundings.stubs if operator.surroundings else ()
@@ -132,6 +138,7 @@ class Network:
             self._update()
 
     def _update(self) -> None:
+        """Open and close relays to match the current routes, and stop the stubs to which no route leads."""
         routes = self._outside | (route_cluster(self._in_cluster, self._objects) if self._in_cluster else {})
         for pod, attachment in self._attached.items():
             for route in attachment.relays.keys() - routes.items():

@@ -1,4 +1,9 @@
-"""Lets a former leader run beside its successor, as client-go does until its renewal of the Lease has failed."""
+"""Plays the split-brain phase of the fault `freeze`: a former leader resumes while its successor is active.
+
+With client-go's leader election, a leader that wakes from a long pause keeps reconciling until a renewal of its Lease has
+failed. Meanwhile it acts on a stale cache. play.py calls `overlap` to deliver the missed events to it one by one, and to serve
+both leaders in between.
+"""
 
 from __future__ import annotations
 
@@ -9,8 +14,9 @@ from kubeproof.conformance.operators.harness.lock_step import SLICE_S, STALE_MAX
 from kubeproof.conformance.operators.harness.replica import Replica
 from kubeproof.conformance.operators.harness.server import LEASES
 
-EVENTS_MAX, WRITES_PER_EVENT = 40, 8
-"""Two leaders with different caches undo each other for ever, so the former one gets so many events, and writes for each."""
+EVENTS_MAX = 40
+WRITES_PER_EVENT = 8
+"""Two leaders with different caches may undo each other forever, so the former one's events and writes are limited."""
 
 
 @dataclass
@@ -34,12 +40,14 @@ async def overlap(lock_step: LockStep, replica: Replica, lagging: str, timer_s: 
     replica.resume()
     lock_step.disturb()
     await _let_act(lock_step, 0)
-    for stream in [each for each in missed if each.resource != lagging][:EVENTS_MAX]:
+    prompt_events = [stream for stream in missed if stream.resource != lagging]
+    for stream in prompt_events[:EVENTS_MAX]:
         lock_step.send_held(replica, stream)
         await _let_act(lock_step, timer_s)
     replica.held = {lagging}
     await _let_act(lock_step, timer_s)
-    for stream in [each for each in missed if each.resource == lagging][:EVENTS_MAX]:
+    delayed_events = [stream for stream in missed if stream.resource == lagging]
+    for stream in delayed_events[:EVENTS_MAX]:
         lock_step.send_held(replica, stream)
         await _let_act(lock_step, timer_s)
     lock_step.staleness = 0

@@ -1,4 +1,12 @@
-"""Plays one test: the steps, the faults between and within them, and the wait for convergence after each."""
+"""Executes one operator test: starts the operator, takes the plan's steps, injects the faults, and waits for convergence.
+
+runner.py creates a `Play` for each test, and takes its `Record` afterwards. lock_step.py moves the individual requests and
+events; this module decides what happens next, and implements each kind of fault.
+
+After a step, the cluster runs until it is at *rest*: the operator is silent, and the built-in components have no work. The
+operator may still act on a timer. So a step has *converged* only when its state is the expected one, or when nothing has
+changed for the test's *patience*.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +34,7 @@ from kubeproof.impl.apiserver.errors import ApiError
 from kubeproof.impl.apiserver.messages import Request, Response
 
 LOOK_S = 0.5
-"""While a test waits for its patience, it looks so often whether the operator has exited."""
+"""How often a waiting test checks whether the operator has exited."""
 START_PATIENCE_S = 1.0
 """The patience before the first step, for an operator that watches something."""
 RELIST_S = 5.0
@@ -54,7 +62,7 @@ class LateWrite(NamedTuple):
 
 
 class Play:
-    """One test on a cluster that is in its first state. `token` is that of the operator's service account."""
+    """One test, on a cluster in its initial state. `token` is that of the operator's service account."""
 
     def __init__(
         self, loop: EventLoop, site: Site, cluster: Cluster, token: str, test: OperatorTest, judge: Judge | None
@@ -69,7 +77,7 @@ class Play:
         self._service = Service(cluster, self._points, token, lambda index: test.faults[index].kind not in NOT_APPLIED)
         self._requests = Requests(cluster, self._points, self._steps)
         self._lock_step = LockStep(loop, cluster, self._service, self._log, self._requests, self._inject, test.timer_s)
-        self._lock_step.expects_stale_restart = any(each.kind == "stale-restart" for each in test.faults)
+        self._lock_step.expects_stale_restart = any(fault.kind == "stale-restart" for fault in test.faults)
         self._deployment = Deployment(site, test, cluster, self._service, self._lock_step, self._log)
         self._states: list[State | None] = []
         self._ending = Ending("completed", len(self._steps))
@@ -82,11 +90,11 @@ class Play:
         self._is_down = False
         """Whether the operator must not be started again yet."""
         self._lagging: list[tuple[Replica, Fault]] = []
-        """Replicas whose watches go on once everything else has come to rest, each with the fault that holds them."""
+        """The replicas whose watches resume once everything else is at rest, each with the fault that holds them."""
         self._without_effect: list[int] = []
 
     async def run(self) -> None:
-        """Play the test, and end all its processes."""
+        """Run the test, and end all its processes."""
         replicas = self._lock_step.replicas
         try:
             try:
@@ -105,7 +113,7 @@ class Play:
             await self._loop.blocked()
 
     def record(self) -> Record:
-        """What the test has observed."""
+        """Return all that the test has observed."""
         writes = self._cluster.writes
         return Record(
             test=self._test,
@@ -169,7 +177,7 @@ class Play:
             await self._conclude()
 
     def _send_heartbeats(self) -> None:
-        """Keep the nodes alive in real time, by which a replaced node controller goes."""
+        """Keep the nodes alive in real time, which is the clock of a node controller under test."""
         self._cluster.renew_node_leases()
         self._lock_step.deliver_heartbeats()
         self._heartbeat = self._loop.call_later(HEARTBEAT_S, self._send_heartbeats)
@@ -203,7 +211,10 @@ class Play:
         return response
 
     async def _take_or_end(self) -> None:
-        """A user repeats a step that a fault has hit, such as the crash of a webhook, once the operator has recovered."""
+        """Take the present step, and end the test if it is rejected.
+
+        If a fault has hit the step, such as a crash of the webhook, the user repeats it once the operator has recovered.
+        """
         reached = [*self._points.reached]
         problem = await self._take()
         if problem and reached != self._points.reached:
@@ -220,7 +231,8 @@ class Play:
         while self._frozen:
             await self._thaw(self._frozen[0])
             await self._converge()
-        while late := next((each for each in self._late if each.step < step or step == len(self._steps)), None):
+        # A paused leader's write arrives one step later, or at the end of the last step.
+        while late := next((write for write in self._late if write.step < step or step == len(self._steps)), None):
             await self._arrive(late)
             await self._converge()
         while (index := self._fault_of_step("stale-restart")) is not None:
@@ -237,7 +249,11 @@ class Play:
     # ---- rest
 
     async def _rest(self) -> None:
-        """Go on until the operator is silent and the components are done, whatever the state is."""
+        """Run until the operator is silent and the components are done, whatever the state is.
+
+        Whenever both are idle, the first of these that applies happens: start a missing leader, wait for its start, wait for
+        enough silence, resume a frozen leader, jump to the next timer, end an outage, release lagging watches.
+        """
         lock_step = self._lock_step
         silence = self._lock_step.silence
         turns = None
@@ -272,24 +288,24 @@ class Play:
         return self._is_down or self._outage_until is not None
 
     def _note_rest(self) -> Frozen | None:
-        """Note that only a timer can go on. Returns a former leader that resumes now."""
+        """Note that only a timer can cause more work. Return a frozen leader that is due to resume now, if any."""
         count = len(self._cluster.writes)
         self._log.rests[self._cluster.step, count] = None
         if self._is_leaderless:
             return None
         for frozen in self._frozen:
             frozen.rests.add(count)
-        return next((each for each in self._frozen if len(each.rests) == each.fault.rest), None)
+        return next((frozen for frozen in self._frozen if len(frozen.rests) == frozen.fault.rest), None)
 
     async def _converge(self) -> None:
-        """Go on until the state is the expected one, or has not changed for as long as the test has patience. Raises Ended."""
-        judged = None
+        """Run until the state is the expected one, or has not changed for the test's patience. Raises Ended."""
+        last_checked = None
         is_expected = None
         while True:
             await self._rest()
             step = self._cluster.step
-            if self._judge and judged != (step, len(self._cluster.writes)):
-                judged = step, len(self._cluster.writes)
+            if self._judge and last_checked != (step, len(self._cluster.writes)):
+                last_checked = step, len(self._cluster.writes)
                 is_expected = self._judge.expects(step, self._cluster.state())
             watches = self._lock_step.leader.milestones - {CONNECTED, LEADS, SERVES_WEBHOOKS}
             patience_s = START_PATIENCE_S if step == 0 and is_expected is None and watches else self._test.patience_s
@@ -305,6 +321,7 @@ class Play:
             await self._sleep(min(LOOK_S, patience_s - self._lock_step.silence.unchanged_s))
 
     async def _sleep(self, seconds: float) -> None:
+        """Wait for the operator, but end the test if objects have kept changing for too long."""
         silence = self._lock_step.silence
         limit_s = RESTLESS_S + 3 * self._test.patience_s
         limit_s += BATCHES_MAX * self._test.timer_s
@@ -317,9 +334,11 @@ class Play:
     # ---- faults
 
     def _fault_of_step(self, *kinds: str) -> int | None:
-        """The index of a fault of one of these kinds that is due in the present step."""
-        due = (i for i, each in enumerate(self._test.faults) if each.kind in kinds and each.step == self._cluster.step)
-        return next((index for index in due if self._points.reached[index] is None), None)
+        """Return the index of a fault of one of these kinds that is due in the present step, if any."""
+        for index, fault in enumerate(self._test.faults):
+            if fault.kind in kinds and fault.step == self._cluster.step and self._points.reached[index] is None:
+                return index
+        return None
 
     def _reach(self, index: int) -> Fault:
         fault = self._test.faults[index]
@@ -329,11 +348,14 @@ class Play:
         return fault
 
     async def _inject(self, replica: Replica, call: Call, index: int) -> None:
-        """Let a fault at a request happen. One at a write finds that applied or not, as it demands."""
+        """Inject a fault at a request. If that is a write, it has already been applied or withheld, as the fault requires."""
         fault = self._reach(index)
         kind = fault.kind
         if kind in ("next-step", "touch"):
-            await (self._take_early() if kind == "next-step" else self._touch(call))
+            if kind == "next-step":
+                await self._take_early()
+            else:
+                await self._touch(call)
             self._lock_step.deliver()
             await self._lock_step.idle()
         elif kind == "lag":
@@ -405,7 +427,9 @@ class Play:
         self._lock_step.disturb()
 
     async def _arrive(self, late: LateWrite) -> None:
-        """The write of a former leader arrives. It works on with what it has seen, as client-go does until its renewal fails."""
+        """Apply the delayed write of a former leader. It continues on its stale cache, as client-go does until a renewal
+        fails.
+        """
         self._late.remove(late)
         self._log.note("process", f"the write of replica {late.replica.number}, which is no longer leader, arrives", late.replica)
         late.replica.resume()
@@ -423,10 +447,10 @@ class Play:
             self._deployment.kill(replica)
         replica.held.add(fault.resource or ALL)
         last = min(fault.step + fault.span - 1, len(self._steps))
-        count = len(self._cluster.writes)
-        while not (is_left := bool(await self._take())):
+        first_write = len(self._cluster.writes)
+        while not (is_rejected := bool(await self._take())):
             await self._rest()
-            if self._cluster.step == last or self._is_deleting(count):
+            if self._cluster.step == last or self._is_deleting(first_write):
                 break
             self._states.append(None)
             self._begin_step()
@@ -434,7 +458,7 @@ class Play:
         if fault.kind == "expire":
             await self._expire(replica)
         await self._lock_step.release(replica, is_batch=fault.is_batch)
-        if is_left:
+        if is_rejected:
             await self._catch_up(is_first=self._cluster.step == fault.step)
             await self._take_or_end()
 
@@ -450,12 +474,12 @@ class Play:
 
     def _is_deleting(self, since: int) -> bool:
         """Whether a finalizer holds up the user's deletion. kubectl waits for it, so the next step does, too."""
-        deleted = [each.key for each in self._cluster.writes[since:] if (each.actor, each.verb) == (USER, "delete")]
+        deleted = [write.key for write in self._cluster.writes[since:] if (write.actor, write.verb) == (USER, "delete")]
         return any("deletionTimestamp" in self._cluster.objects.get(key, {}).get("metadata", ()) for key in deleted)
 
     async def _expire(self, replica: Replica) -> None:
         """End all watches with 410. Clients list again after random delays, so all lists wait for the last one."""
-        resources = {each.resource for each in replica.endpoint.streams}
+        resources = {stream.resource for stream in replica.endpoint.streams}
         replica.compacted = self._cluster.revision
         for stream in replica.endpoint.streams:
             stream.send(TOO_OLD)
@@ -464,7 +488,7 @@ class Play:
         self._lock_step.disturb()
         while self._lock_step.silence.unchanged_s < RELIST_S and replica.process.exit_code is None:
             await self._lock_step.idle()
-            if resources <= {each.resource for each in replica.endpoint.calls}:
+            if resources <= {call.resource for call in replica.endpoint.calls}:
                 return
             await self._lock_step.sleep(SLICE_S)
 
