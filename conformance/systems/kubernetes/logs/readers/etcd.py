@@ -1,4 +1,8 @@
-"""Reads etcd's events: `etcdctl watch -w json`, and recordings without values."""
+"""Turns a watch of etcd into facts: the output of `etcdctl watch -w json`, or a recording without values.
+
+An etcd revision is a Kubernetes resourceVersion, and a key such as /registry/pods/default/web names an object. So these events
+tell which object was created, changed or deleted at each revision, independently of any API server. The values are not decoded.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ class _KeyValue(Struct):
 
 
 class _Event(Struct):
-    """`type` is absent or 0 for a put in etcdctl's output."""
+    """An event from etcdctl, which has `kv` and omits the `type` 0 of a put, or from a recording, which has the flat fields."""
 
     type: int | str = 0
     kv: _KeyValue | None = None
@@ -33,7 +37,7 @@ class _Event(Struct):
 
 
 class EtcdLine(Struct):
-    """`from_revision` is where a recording begins or continues."""
+    """A line with events. `from_revision` is where a recording starts or resumes."""
 
     from_revision: int = 0
     Events: tuple[_Event, ...] | None = None
@@ -52,7 +56,7 @@ class EtcdReader:
         self._resource = ""
 
     def facts(self, place: int, line: EtcdLine) -> Sequence[Fact]:
-        """The facts in a line."""
+        """Return the facts in one line. An update also reveals the revision at which its object was created."""
         stream = self._stream
         found = []
         if line.from_revision:
@@ -70,7 +74,7 @@ class EtcdReader:
             if event.type not in PUT + DELETE or not 0 < at < 1 << 63 or not 0 <= created <= at:
                 raise Malformed(place, "expected a PUT or DELETE with a mod_revision that is not below its create_revision")
             resource, name = object_of(key)
-            # A watch with the keys of two resources has no longer prefix than /registry.
+            # A watch that has keys of two resources must cover all of /registry.
             self._resource = self._resource or resource
             stream.shows_all = stream.shows_all or resource != self._resource
             type_, change = _type_of(event, created, at)
@@ -100,7 +104,7 @@ SPECIAL = {
 
 
 def object_of(key: str) -> tuple[str, str]:
-    """The resource and the name of the object under a key."""
+    """Return the resource and the NAMESPACE/NAME of the object under a key."""
     parts = key.strip("/").split("/")[1:]
     if len(parts) > 1 and "." in parts[0]:  # of a group: /registry/GROUP/RESOURCE/...
         group = parts.pop(0)

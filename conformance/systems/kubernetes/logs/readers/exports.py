@@ -1,6 +1,8 @@
-"""Reads audit events out of the JSON that clouds, webhooks and `jq -s` put around them.
+"""Extracts audit events from the JSON envelopes of cloud logging exports, audit webhooks and `jq -s`.
 
-Such a file may be one value of any size, even on one line, so it is read record by record.
+Users of managed clusters get their audit log as, for example, `{"events": [{"message": "<event as a string>"}, ...]}`. `Export`
+converts such a file to one event per line for audit.py, and remembers each event's original line for messages. The file may be
+a single JSON value of any size, even on one line, so this is a streaming parser that decodes one record at a time.
 """
 
 from __future__ import annotations
@@ -24,11 +26,11 @@ CONTAINERS = frozenset({"events", "logEvents", "records", "items", "entries", "r
 WRAPPERS = ("message", "@message", "properties", "log", "log_s", "value")
 """The fields of a record that have its event, as text or in a further record."""
 BATCH = 200
-"""Events in a block."""
+"""A block is yielded when it has this many events."""
 NO_EVENT = "expected a record with an audit event"
 
 Record = tuple[int, Any]
-"""A line, and the value that begins in it."""
+"""A line number, and the JSON value that starts on that line."""
 
 _IS_AUDIT = re.compile(rb'auditID\\*"|"serviceName":\s*"k8s\.io"')
 _IS_WRAPPED = re.compile(rb'auditID\\|"protoPayload"|"items":\s*\[\s*\{|"(?:properties|log|message)":\s*\{')
@@ -68,9 +70,11 @@ class Boundary(NamedTuple):
 
 
 class Export:
-    """`blocks` has the audit events, one on each line. `lines` has for each of them the line of the file where it begins.
+    """A streaming parser of one export.
 
-    The outermost `boundary` that it has passed lets workers read further `chunks`.
+    `blocks` yields the audit events, one on each line. `lines` has for each of them the line of the file where it starts.
+    `boundary` is the outermost separator of records found so far, at which parallel.py splits the remaining `chunks` for
+    workers.
     """
 
     def __init__(self, path: str, chunks: Iterator[bytes]) -> None:
@@ -81,13 +85,14 @@ class Export:
         self._utf8 = codecs.getincrementaldecoder("utf-8")("replace")
         self._text = ""
         self._at = 0
-        self._line, self._counted = 1, 0
-        """The line of the position up to which lines are counted."""
+        self._line = 1
+        self._counted = 0
+        """The position in the text up to which `_line` has counted the lines."""
         self._waits_in_array: bool | None = None
         """It is None unless the next chunk is requested between two records."""
 
     def blocks(self) -> Iterator[bytes]:
-        """Raises Incomplete and InvalidInput, after the last whole event."""
+        """Yield the events in blocks of lines. Incomplete and InvalidInput are raised only after the last whole event."""
         events: list[bytes] = []
         try:
             for found in self._records():
@@ -126,7 +131,7 @@ class Export:
         return events
 
     def _records(self) -> Iterator[Record | None]:
-        """Yield None before a chunk is requested between two records."""
+        """Yield the records of the file, and None whenever the next chunk is about to be requested between two of them."""
         try:
             while first := (yield from self._next_record(is_in_array=False)):
                 if first == "[":
@@ -145,7 +150,7 @@ class Export:
         self._at += 1
 
     def _object(self) -> Iterator[Record | None]:
-        """The records in an object, and that object without them."""
+        """Yield the records in an object's CONTAINERS, and then the object without them."""
         line = self._here()
         fields = {}
         self._at += 1
@@ -159,7 +164,7 @@ class Export:
         yield line, fields
 
     def _next_record(self, *, is_in_array: bool) -> Generator[None, None, str]:
-        """Do as `_next`, where a record may begin."""
+        """Do what `_next` does, at a position where a record may start."""
         end = self._at
         if self._skip_gap():
             if self.boundary is None or (self.boundary.is_in_array and not is_in_array):
@@ -208,6 +213,7 @@ class Export:
                 return value
 
     def _here(self) -> int:
+        """Return the line number of the current position."""
         self._line += self._text.count("\n", self._counted, self._at)
         self._counted = self._at
         return self._line
@@ -223,13 +229,13 @@ class Export:
 
 
 def _events_in(record: Any) -> Iterator[bytes]:
-    """Exports also have the lines of other logs, which are omitted."""
+    """Yield the audit events in a record, as JSON. Exports also have the lines of other logs, which are omitted."""
     if isinstance(record, str):
         if '"auditID"' in record:
             yield record.strip().replace("\n", " ").encode(errors="replace")
     elif isinstance(record, list):
-        for each in record:
-            yield from _events_in(each)
+        for item in record:
+            yield from _events_in(item)
     elif not isinstance(record, dict):
         return
     elif "auditID" in record:

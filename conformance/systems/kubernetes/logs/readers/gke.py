@@ -1,6 +1,9 @@
-"""Converts the entries of Google's Cloud Audit Logs to audit events.
+"""Converts GKE's audit log entries (Google Cloud Audit Logs) into standard Kubernetes audit events.
 
-Their fields: https://cloud.google.com/kubernetes-engine/docs/how-to/audit-logging
+GKE logs requests in its own schema, so exports.py passes each entry through here before audit.py reads it. An entry lacks the
+start time and the query of its request. The conversion fills these in conservatively, or drops what depends on them.
+
+The fields: https://cloud.google.com/kubernetes-engine/docs/how-to/audit-logging
 """
 
 from __future__ import annotations
@@ -19,11 +22,14 @@ STATUSES = {
     10: (409, "Conflict"),
     16: (401, "Unauthorized"),
 }
-"""By code of gRPC. After any other the outcome is unknown."""
+"""The HTTP status and reason for each gRPC code. After any other error the outcome is unknown."""
 
 
 def audit_event_of(entry: dict[str, Any]) -> dict[str, Any] | None:
-    """None for the entries of other services, and for the start of a request. Raises ValueError."""
+    """Return an entry as an audit event, or None if it has nothing to check, as for another service or the start of a request.
+
+    Raise ValueError if it is malformed.
+    """
     payload = entry["protoPayload"]
     operation = entry.get("operation") or {"last": True}
     if payload.get("serviceName", "k8s.io") != "k8s.io" or not operation.get("last"):
@@ -59,8 +65,8 @@ def audit_event_of(entry: dict[str, Any]) -> dict[str, Any] | None:
 
 def _is_new(payload: dict[str, Any]) -> bool:
     """Whether a write was certainly no dry run, whose response has the old version with content that was never stored."""
-    bodies = [each if isinstance(each := payload.get(name), dict) else {} for name in ("request", "response")]
-    sent, returned = [(each.get("metadata") or {}).get("resourceVersion") for each in bodies]
+    bodies = [body if isinstance(body, dict) else {} for body in (payload.get("request"), payload.get("response"))]
+    sent, returned = [(body.get("metadata") or {}).get("resourceVersion") for body in bodies]
     return bool(sent) and sent != returned
 
 
@@ -70,7 +76,7 @@ def _status(status: dict[str, Any]) -> dict[str, Any]:
 
 
 def _reference(path: str) -> dict[str, str] | None:
-    """Of GROUP/VERSION[/namespaces/NAMESPACE]/RESOURCE[/NAME[/SUBRESOURCE]]."""
+    """Return the objectRef for GROUP/VERSION[/namespaces/NAMESPACE]/RESOURCE[/NAME[/SUBRESOURCE]]."""
     group, _, *parts = [*path.split("/"), ""]
     namespace = ""
     if len(parts) > 3 and parts[0] == "namespaces" and parts[2] not in ("status", "finalize"):

@@ -1,4 +1,9 @@
-"""Reads the most frequent line of an audit log in a few steps: an ordinary renewal of a node's Lease."""
+"""A fast path for the most frequent line of an audit log: a kubelet's routine renewal of its node's Lease.
+
+audit.py tries it first. If the response equals the request apart from a higher resourceVersion, the general comparison of the
+two can be skipped, and the sighting is marked as a heartbeat for the matching fast path in rules/heartbeats.py. Anything
+unusual falls back to the general reader.
+"""
 
 from __future__ import annotations
 

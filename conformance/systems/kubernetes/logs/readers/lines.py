@@ -1,4 +1,9 @@
-"""Reads the facts in the lines of a file, which may have other text before or between them."""
+"""The loop that decodes a log's JSON lines and passes each to the `Reader` of its format.
+
+Real logs are messy: a line may have a prefix, be cut off by a crash, or be an ordinary log message between the events. `Lines`
+first tries to decode each line as it is, which is fast, and sorts out these cases only if that fails. A truncated line is
+skipped and reported. Any other malformed event is an error, since skipping it might hide a violation.
+"""
 
 from __future__ import annotations
 
@@ -28,30 +33,31 @@ def is_of_logger(fields: Collection[str]) -> bool:
 
 
 class Reader(Protocol):
-    """Reads the lines of one kind of file.
+    """Turns the decoded lines of one kind of file into facts.
 
-    Its class has their `type`, `decode` for one line, and possibly a test whether a line `is_skipped`.
+    Its class also has `type`, the type of a line; `decode`, which decodes one; and optionally `is_skipped`, a cheap test for
+    irrelevant lines.
     """
 
     def facts(self, place: int, line: Any, /) -> Sequence[Fact]: ...
 
 
 class Lines:
-    """`place` is that of the next line, and `events` counts those that are not empty.
+    """Reads one file block by block. No result depends on where the blocks end.
 
-    `pass_on` gets those without an event, each with its place, since they may be of an ordinary log.
-    `cut` has the places of those that are only a piece of an event, as after a crash, or where a log was cut by size. No result
-    depends on where blocks end. Most lines are events as they are, so only one that cannot be decoded is looked at more closely.
+    `place` is the position of the next line, and `events` counts the non-empty lines. `pass_on` gets each line without an
+    event, with its position, since it may belong to an ordinary log. `cut` has the positions of truncated events, as after a
+    crash or a rotation by size.
     """
 
     def __init__(self, reader: Reader, streams: Streams, place: int, pass_on: Callable[[int, bytes], None]) -> None:
-        kind: Any = type(reader)
+        reader_class: Any = type(reader)
         self.reader = reader
         self._streams = streams
         self.pass_on = pass_on
-        self._decode: Callable[[bytes], Any] = kind.decode
-        self._is_skipped: Callable[[bytes], object] = getattr(kind, "is_skipped", b"".__eq__)
-        self._explained = LineDecoder[Any]("", kind.type)
+        self._decode: Callable[[bytes], Any] = reader_class.decode
+        self._is_skipped: Callable[[bytes], object] = getattr(reader_class, "is_skipped", b"".__eq__)
+        self._explained = LineDecoder[Any]("", reader_class.type)
         self.place = place
         self.events = 0
         self.cut: list[int] = []
@@ -82,7 +88,7 @@ class Lines:
         return found
 
     def note_cut(self, place: int) -> None:
-        """A line is incomplete, and may have been of any stream."""
+        """Record a truncated line. It may have belonged to any watch, so all streams are interrupted."""
         self.cut.append(place)
         self._streams.interrupt()
 

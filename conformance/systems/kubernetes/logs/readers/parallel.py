@@ -1,8 +1,9 @@
-"""Reads an audit log with several processes, with the same result as one.
+"""Reads a long audit log with several processes, with exactly the same result as one.
 
-A worker reads a piece as if it were a whole log, sorts its facts and writes them to a temporary file. The parent takes the
-pieces in their order, and gives lines, clocks and actors their numbers in the whole log. It reads a piece by itself if that has
-an error, or if the log begins again in it.
+sources.py uses it if it may run more than one job. A worker reads a piece (pieces.py) as if it were a whole log, sorts its
+facts, and writes them to a temporary file. The parent "adopts" the pieces in order: it renumbers their lines, clocks and actors
+for the whole log. It reads a piece again by itself if that has an error, or if the timestamps jump back in it, which starts the
+log of another server.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.servers import Journa
 from kubeproof.conformance.workers.processes import map_in_order
 
 FEW_PIECES = 2
-"""For so few, workers would save less time than a user notices."""
+"""Up to this many pieces, workers would save no noticeable time."""
 
 
 class _Summary(NamedTuple):
@@ -77,7 +78,8 @@ class ParallelReader:
     def read_stream(self, blocks: Iterator[bytes]) -> None:
         """Read blocks whose size is not known in advance. Workers start only when there have been many."""
         self._read_here(pieces.take_blocks(blocks, FEW_PIECES * pieces.PIECE_BYTES))
-        for first in blocks:
+        first = next(blocks, None)
+        if first is not None:
             self._read_pieces(pieces.gather(chain((first,), blocks)))
 
     def read_export(self, export: Export) -> None:
@@ -91,7 +93,10 @@ class ParallelReader:
             self._read_here(blocks)
 
     def _adopt_records(self, export: Export, chunks: Iterator[bytes], boundary: Boundary) -> Generator[bytes]:
-        """Yield the chunks that are left to the export. Pieces end where records seem to, and a wrong guess only costs time."""
+        """Have workers parse the pieces of an export, and yield the chunks that the parent must still parse itself.
+
+        Pieces end where records seem to end. A wrong guess only costs time.
+        """
         spill = Spill()
         work = partial(_summarise_records, spill, boundary)
         with closing(map_in_order(work, pieces.gather(chunks, boundary.find_last), self._jobs, self._limits.check)) as results:
@@ -164,7 +169,7 @@ def _summarise(spill: Spill, blocks: Iterable[bytes]) -> _Summary | None:
 
 
 def _read_renumbered(spill: Spill, place: int, clock: int, actors: dict[int, int], extent: Extent) -> list[Any]:
-    """Read a batch of the piece that begins at a place."""
+    """Load a worker's batch, and convert its line, clock and actor numbers to those of the whole log."""
     batch = spill.read(extent)
     for fact in batch:
         if type(fact) is not Outcome:

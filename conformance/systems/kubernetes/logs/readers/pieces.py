@@ -1,4 +1,8 @@
-"""Splits a log into pieces of whole lines or records, each of which is a task for a worker."""
+"""Splits a log into pieces of about 8 MiB of whole lines or records, which parallel.py hands to its workers.
+
+A plain file is split into byte ranges that each worker reads by itself. Input that can only be streamed, such as a compressed
+file or stdin, is gathered into lists of blocks, which are sent to the workers.
+"""
 
 from __future__ import annotations
 
@@ -79,7 +83,7 @@ def take_blocks(blocks: Iterable[bytes], size: int) -> Iterator[bytes]:
 
 
 def _find_ranges(descriptor: int) -> list[Range]:
-    """There are none if a line is longer than a piece."""
+    """Split a file into ranges of whole lines. Return none if a line is longer than a piece."""
     size = os.fstat(descriptor).st_size
     ranges = []
     begin = 0
@@ -93,7 +97,7 @@ def _find_ranges(descriptor: int) -> list[Range]:
 
 
 def _find_end(descriptor: int, begin: int, end: int, size: int) -> int | None:
-    """Return where the lines between two offsets end that fit into a size, or None if not even the first one does."""
+    """Return the end of the last whole line within `size` bytes from `begin`, or None if not even one line fits."""
     if end - begin <= size:
         return end
     for step_end in range(begin + size, begin, -_SEARCH_BYTES):

@@ -1,4 +1,9 @@
-"""Reads Runs of control planes: their events have the lines of other logs as arguments (docs/checking-kubernetes.md)."""
+"""Reads a Run of the system `kubernetes`, that is a control plane's logs in kubeproof's own NDJSON trace format.
+
+Such a file, as `kubeproof simulate` writes it, interleaves the logs of several actors. Each event wraps one line of an audit
+log, a watch or a client's log in its `args` (docs/checking-kubernetes.md). This reader unwraps it, and passes it to a separate
+reader for each actor and kind of log.
+"""
 
 from __future__ import annotations
 
@@ -51,13 +56,13 @@ class RunReader:
         self._readers: dict[tuple[str, str], Any] = {}
 
     def facts(self, place: int, line: RunLine) -> Sequence[Fact]:
-        """The facts in a line. Actions without a reader say what has happened to machines."""
-        kind = ACTIONS.get(line.action)
-        if kind is None:
+        """Return the facts in one line. Actions without a reader describe what has happened to machines, and have none."""
+        reader_class = ACTIONS.get(line.action)
+        if reader_class is None:
             self._context.audited.is_simulated |= line.source.startswith("kubeproof simulate")
             return ()
         reader = self._readers.get((line.action, line.actor))
         if reader is None:
-            reader = self._readers[line.action, line.actor] = kind(self._context)
+            reader = self._readers[line.action, line.actor] = reader_class(self._context)
         found: Sequence[Fact] = reader.facts(place, reader.decode(line.args))
         return found

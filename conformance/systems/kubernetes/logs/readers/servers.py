@@ -1,7 +1,10 @@
-"""The API servers that have written one audit log: their clocks, and the clients that send them requests.
+"""Tracks which API server has written the current part of an audit log, and who sends its requests.
 
-That is all that the meaning of a line takes from the lines before it. So a worker that reads a piece of the log keeps a
-`Journal`, which is replayed after the earlier pieces.
+Audit events do not name their server, and users concatenate the logs of several. So a jump back in time starts a new clock, and
+a new UID of the user system:apiserver marks a new process. `Servers` also caches the actor of each distinct sender.
+
+This is the only state that audit.py needs from earlier lines. So a worker that reads a piece from the middle of a log
+(parallel.py) only keeps a `Journal` of times and senders, which the parent replays after the earlier pieces.
 """
 
 from __future__ import annotations
@@ -19,11 +22,11 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.processes import COMPON
 from kubeproof.conformance.systems.kubernetes.objects.writes import actor_of
 
 CLOCKS = 16
-"""A log that begins again more often is in no order."""
+"""A log whose time jumps back more often than this counts as unordered."""
 RESTART_S = 1.0
 """An API server that restarts writes nothing for at least so long."""
 ACTORS = 50_000
-"""So many senders are cached. Tokens rotate, so their number grows with the log."""
+"""The cache of senders is bounded, since tokens rotate and their number grows with the log."""
 SERVER = "system:apiserver"
 """The user as which an API server sends requests to itself. Each process makes up a uid for it."""
 
@@ -56,7 +59,9 @@ class Servers:
         self._begin_clock()
 
     def pass_time(self, ended: float) -> None:
-        """Take the time of the next line. Where a log begins again, the next lines are of another machine."""
+        """Take the time of the next line. A pause may be a restart, a small step back is disorder, and a large one another
+        machine.
+        """
         clock = self._clock
         back = clock.latest - ended
         if -RESTART_S < back <= 0:
@@ -89,8 +94,9 @@ class Servers:
         credential = "".join(extra.credential[:1])
         # Tokens rotate while a process runs. Its pod and its certificate stay.
         token = credential if credential.startswith("JTI=") else ""
-        lasting = "".join(extra.pod[:1]) if token or extra.pod else credential
-        actor = Actor(user.username, "".join(addresses[:1]), product, lasting, token * (product in COMPONENTS), self.number)
+        stable_credential = "".join(extra.pod[:1]) if token or extra.pod else credential
+        component_token = token if product in COMPONENTS else ""
+        actor = Actor(user.username, "".join(addresses[:1]), product, stable_credential, component_token, self.number)
         if len(self.actors) > ACTORS:
             self.actors.clear()
         found = self._processes.number(actor), actor_of(agent, user.username) or "a client"

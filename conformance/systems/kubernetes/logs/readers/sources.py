@@ -1,4 +1,9 @@
-"""The files of a recording: finds out what each has, and reads their facts."""
+"""Detects the format of each input file from its content, and runs the matching reader on it.
+
+`source` looks for the first line that has the JSON fields of a known format (KINDS), also behind a prefix or inside an export's
+envelope. Other text goes to the reader of ordinary component logs, since one file may have both. `Sources` then reads all files
+for check.py, and maps the `place` of a fact back to its file and line.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +40,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
 )
 
 LINES = 1 << 32
-"""More than a file has."""
+"""More lines than any file has. A `place` is the file's number times this, plus the line number."""
 RECOGNISED_LINES = 1000
 """After so many lines of other text, a file is taken for an ordinary log."""
 _OF_KUBECTL = re.compile(rb'\s*\{\s*"(?:apiVersion|kind|type|object)"')
@@ -62,7 +67,7 @@ class Source(NamedTuple):
 
 
 def reader_of(line: bytes) -> type[Any] | None:
-    """The reader for files with this line, if there is one."""
+    """Return the class of the reader that understands this line, if there is one."""
     if is_header(line):
         return RunReader
     try:
@@ -71,8 +76,11 @@ def reader_of(line: bytes) -> type[Any] | None:
         return None
     if is_of_logger(fields):
         return None
-    found = next((reader for reader, known in KINDS.items() if any(each <= fields.keys() for each in known)), None)
-    return found or (ListReader if is_list(next(iter(fields.values()), Raw(b""))) else None)
+    for reader, signatures in KINDS.items():
+        if any(signature <= fields.keys() for signature in signatures):
+            return reader
+    first_value = next(iter(fields.values()), Raw(b""))
+    return ListReader if is_list(first_value) else None
 
 
 def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits: Limits) -> Source | None:
@@ -90,13 +98,14 @@ def source(path: str, chunks: Iterator[bytes], components: ComponentLogs, limits
         return None
     reader, unwrap, start = found[0]
     blocks = chain((start,), blocks)
+    # `iter` stands for lines that need no unwrapping.
     if unwrap is not iter:
         blocks = _sift(path, blocks, b"auditID" if reader is AuditReader else b"{", components)
     return Source(path, unwrap(blocks), reader, is_verbatim=unwrap is iter)
 
 
 def _has_indented_objects(start: bytes) -> bool:
-    """Other JSON on many lines may be an export of ordinary logs, whose records keep their lines."""
+    """Whether a file has pretty-printed objects for a reader. Other indented JSON may be an export of ordinary logs."""
     if not start.lstrip().startswith((b"{\n", b"{\r")):
         return False
     return bool(_OF_KUBECTL.match(start) or _reader_in(next(one_line_each(iter((start,))))))
@@ -121,7 +130,9 @@ def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[An
 
 
 def _sift(path: str, blocks: Iterable[bytes], sign: bytes, components: ComponentLogs) -> Iterator[bytes]:
-    """Pass on blocks that are still to lose their prefixes. Read the lines that lack the sign of events as an ordinary log."""
+    """Pass blocks through, and read their lines that lack the `sign` of an event as an ordinary log, before prefixes are
+    removed.
+    """
     first = 1
     for block in blocks:
         for number, line in enumerate(block.split(b"\n"), first):
@@ -132,7 +143,7 @@ def _sift(path: str, blocks: Iterable[bytes], sign: bytes, components: Component
 
 
 def _require_no_audit_event(path: str, line: int, block: bytes) -> None:
-    """To skip events that no reader has taken might hide a violation."""
+    """Raise InvalidInput for audit events in a form that no reader knows. Skipping them might hide a violation."""
     if (at := find_audit_event(block)) >= 0:
         problem = "expected audit events as JSON, got another form, such as CSV, YAML or flattened keys: export them as JSON"
         raise InvalidInput(path, line + line_ends(block[:at]), problem)
@@ -168,7 +179,7 @@ class Sources:
 
     @property
     def have_audit_log(self) -> bool:
-        return any(each.reader is AuditReader for each in self._sources)
+        return any(file.reader is AuditReader for file in self._sources)
 
     def follow(self, context: Context) -> Generator[list[Fact]]:
         """Yield the facts of all files in blocks, as soon as they are read."""
@@ -187,7 +198,7 @@ class Sources:
                         facts.add(lines.read(block))
 
     def place(self, place: int) -> tuple[str, int]:
-        """The file and the line of a place."""
+        """Return the file and the line number of a fact's `place`."""
         number, line = divmod(place, LINES)
         source = self._sources[number]
         return source.path, line if source.export is None else source.export.lines[line]

@@ -1,4 +1,12 @@
-"""Reads watches: recordings of them, with the lists that they begin with, and streams as servers and kubectl print them."""
+"""Turns watches and lists into facts. There is a reader for each of three formats.
+
+- `WatchReader` reads the recordings of `kubeproof record kubernetes`: several streams with times, each a list and its watches.
+- `StreamReader` reads one raw watch, as a server sends it or as `kubectl get --watch -o json` prints it.
+- `ListReader` reads snapshots: lists of several resources with their times.
+
+Each event becomes a `Sighting` for the history. It also goes to its `Stream` (facts/streams.py) right away, because the order
+of delivery can only be checked before the facts are sorted.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +76,7 @@ class WatchReader:
         """By stream, the version, the last page and the items of a list that goes on in later lines."""
 
     def facts(self, place: int, line: WatchLine) -> Sequence[Fact]:
-        """The facts in a line."""
+        """Return the facts in one line."""
         stream = self._open.get(line.stream)
         if stream is None:
             if line.kind not in ("EVENT", "LIST", "WATCH"):
@@ -77,12 +85,14 @@ class WatchReader:
                 raise Malformed(place, f"stream: expected SERVER/RESOURCE, got {line.stream!r}")
             stream = self._open[line.stream] = self._streams.open(line.stream, line.stream.split("/")[1])
         if line.label_selector or line.field_selector:
-            stream.shows_all, stream.selectors = False, (line.label_selector, line.field_selector)
+            stream.shows_all = False
+            stream.selectors = line.label_selector, line.field_selector
         stream.declared_namespace = line.namespace or stream.declared_namespace
         reached = stream.reached
         found: Sequence[Fact] = ()
         if line.kind == "EVENT":
-            found = _event(stream, place, line.type, bytes(line.object), facts.REDUCED * line.reduced)
+            form = facts.REDUCED if line.reduced else ""
+            found = _event(stream, place, line.type, bytes(line.object), form)
         elif line.kind == "LIST":
             found = self._list(stream, place, line)
         elif line.kind == "WATCH":
@@ -103,6 +113,7 @@ class WatchReader:
             stream.silent_since = stream.overdue = None
 
     def _list(self, stream: Stream, place: int, line: WatchLine) -> Sequence[Fact]:
+        """Take one page of a list. Its facts are returned with the last page, which restarts the stream."""
         if not (version := version_of(line.resource_version or "")):
             raise Malformed(place, f"resourceVersion: expected a number, got {line.resource_version!r}")
         begun_at, page, items = self._begun.pop(line.stream, (0, 0, []))
@@ -115,7 +126,8 @@ class WatchReader:
             return (Listing(version, place, stream.resource, None, oldest=begun_at, newest=begun_at),)
         for item in items_in(line.items, stream.resource, place):
             item.resource = _resource_in(stream, item.form)
-            item.form = facts.REDUCED if line.reduced else item.form
+            if line.reduced:
+                item.form = facts.REDUCED
             items.append(item)
         if line.more:
             stream.interrupt()
@@ -124,7 +136,8 @@ class WatchReader:
         stream.restart(version, items)
         if stream.leg is not None:
             for item in items:
-                item.stream, item.leg = stream.number, stream.leg
+                item.stream = stream.number
+                item.leg = stream.leg
         scope = Scope("", line.label_selector, line.field_selector)
         listing = Listing(
             version, place, stream.resource, None, scope, oldest=version_of(line.wanted or ""), stream=stream.number
@@ -161,13 +174,13 @@ class ListReader:
         self._clock = context.clocks.add()
 
     def facts(self, place: int, line: dict[str, ListLine]) -> Sequence[Fact]:
-        """The facts in a line."""
+        """Return the facts in one line."""
         found: list[Fact] = []
-        for resource, each in line.items():
-            if not (version := version_of(each.resource_version)):
-                raise Malformed(place, f"{resource}.resourceVersion: expected a number, got {each.resource_version!r}")
-            request = Request(version, place, each.t0.timestamp(), each.t1.timestamp(), self._clock, "list")
-            items = items_in(each.items, resource, place)
+        for resource, response in line.items():
+            if not (version := version_of(response.resource_version)):
+                raise Malformed(place, f"{resource}.resourceVersion: expected a number, got {response.resource_version!r}")
+            request = Request(version, place, response.t0.timestamp(), response.t1.timestamp(), self._clock, "list")
+            items = items_in(response.items, resource, place)
             scope = Scope(likely_namespace(resource, {item.name.partition("/")[0] for item in items}))
             found += listed(Listing(version, place, resource, None, scope, None if resource == EVENTS else request), items)
         return found
@@ -192,7 +205,7 @@ class StreamReader:
         """By uid, a hash of the object without its version."""
 
     def facts(self, place: int, raw: Raw) -> Sequence[Fact]:
-        """The facts in a line."""
+        """Return the facts in one line."""
         line = self._decode_line(raw)
         content = bytes(raw)
         if line.object and not line.kind:
@@ -216,7 +229,7 @@ class StreamReader:
 
 
 def _printed_items(list_: Document, place: int) -> Sequence[Sighting]:
-    """Nothing says what a printed list has selected, so only its items count."""
+    """Return the items of a list that kubectl has printed. Its selectors are unknown, so a missing item means nothing."""
     items = items_in(list_.items, "", place)
     for item in items:
         own = document_in("items", item.content, place)
@@ -229,7 +242,7 @@ def _printed_items(list_: Document, place: int) -> Sequence[Sighting]:
 
 
 def one_line_each(blocks: Iterator[bytes]) -> Iterator[bytes]:
-    """Put each object that kubectl prints on many lines on the last of them."""
+    """Join each pretty-printed object onto its last line, and leave the others empty, so that line numbers stay valid."""
     begun: list[bytes] = []
     for block in blocks:
         lines = block.split(b"\n")
@@ -277,7 +290,8 @@ def _change(stream: Stream, place: int, type_: str, document: Document, content:
     name = f"{metadata.namespace}/{metadata.name}"
     form = form or form_of(document)
     event = Sighting(at, place, facts.WATCH, SELECTED_CHANGES[type_], resource, name, metadata.uid, content, form)
-    event.stream, event.leg = stream.number, stream.leg
+    event.stream = stream.number
+    event.leg = stream.leg
     if stream.shows_all and (stream.is_sorted or type_ != "ADDED"):
         event.change = CHANGES.get(type_, event.change)
     elif type_ == "DELETED":
@@ -287,7 +301,7 @@ def _change(stream: Stream, place: int, type_: str, document: Document, content:
 
 
 def _resource_in(stream: Stream, api_version: str) -> str:
-    """The name of a stream may lack the group of a custom resource."""
+    """Return a stream's resource, and add to it the group of a custom resource, which the stream's name may lack."""
     if stream.resource and "." not in stream.resource:
         stream.resource = resource_named(stream.resource, api_version.rpartition("/")[0])
     return stream.resource

@@ -1,4 +1,9 @@
-"""Tells the clusters of hashicorp/raft apart, which have no id: Consul's datacenters, Nomad's regions, Vault and Consul."""
+"""Groups the processes in logs of hashicorp/raft into clusters.
+
+Unlike etcd, this library logs no cluster id. But one set of logs may cover several clusters, such as Consul's datacenters,
+Nomad's regions, or Vault with Consul, and mixing them up would look like two leaders in one term. So members.py uses this
+module to join the processes whose logged Raft configurations share a server.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +29,7 @@ class Group:
     is_configured: bool = False
 
     def overlaps(self, other: Group) -> bool:
-        """Ids decide if both have some, since two networks may use the same addresses."""
+        """Whether two groups share a server. Ids decide if both have them, since two networks may use the same addresses."""
         if self.is_configured and other.is_configured:
             return not self.ids.isdisjoint(other.ids)
         return not self.addresses.isdisjoint(other.addresses)
@@ -58,9 +63,9 @@ def _read_group(index: int, address: str, entries: Iterable[Entry]) -> Group:
 
 
 def _connect(groups: Iterable[Group]) -> list[Group]:
-    """Configurations come first, so that two of them are compared by their ids."""
+    """Merge overlapping groups. Those with a configuration come first, so that two of them are compared by their ids."""
     connected: list[Group] = []
-    for group in sorted(groups, key=lambda each: not each.is_configured):
+    for group in sorted(groups, key=lambda candidate: not candidate.is_configured):
         overlapping = [other for other in connected if other.overlaps(group)]
         for other in overlapping:
             connected.remove(other)
@@ -70,7 +75,7 @@ def _connect(groups: Iterable[Group]) -> list[Group]:
 
 
 def _pool(groups: list[Group]) -> list[Group]:
-    """Excerpts that name no peers are taken for one cluster, and for the only other one if that is an excerpt, too."""
+    """Merge the groups that name no peers into one cluster. A single other group without a configuration joins them, too."""
     apart = [group for group in groups if group.is_configured or len(group.addresses) > 1]
     if len(apart) == 1 and not apart[0].is_configured:
         apart = []

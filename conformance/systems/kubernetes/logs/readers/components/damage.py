@@ -1,4 +1,8 @@
-"""Checks what processes report about their own data: different hashes, lost entries, and damaged files."""
+"""Turns what a Raft member logs about its own data into violations: mismatching hashes, lost entries and damaged files.
+
+Such a line is proof by itself that `same_hash` or `durable_state` is violated. It only makes the verdict `unknown` if it is
+about a temporary copy of the data (temporary.py), or if a damaged file may not belong to a Raft member at all.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +17,7 @@ _REPORTS = (Kind.CORRUPT, Kind.LOG_LOST, Kind.DAMAGED)
 
 
 def check_reports(logs: Sequence[Log], names: Mapping[Entry, str], outcomes: Outcomes) -> None:
-    """The first report of each kind counts for a process, which repeats it at each restart."""
+    """Report the first damage of each kind for each process. The process repeats it at each restart."""
     reported: set[tuple[str, Kind]] = set()
     for log in logs:
         temporary = find_temporary(log)

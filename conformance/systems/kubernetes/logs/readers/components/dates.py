@@ -1,4 +1,9 @@
-"""Gives all entries a year and one zone, UTC, and puts each log in the order in which it was written."""
+"""Completes the timestamps of component logs, so that lines from different files can be compared.
+
+klog and syslog write neither a year nor a time zone, and some tools print the latest line first. Once all files are read,
+reader.py has this module infer the missing years and zones from the other lines, convert all times to UTC, and restore the
+order in which each log was written.
+"""
 
 from __future__ import annotations
 
@@ -11,13 +16,13 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.times impo
 
 
 def complete_dates(logs: Sequence[Log], near: float | None) -> None:
-    """Times without a year get that which puts them closest to the other lines, or to `near`."""
+    """Complete all entries in place. A time without a year gets the one that puts it closest to the other lines, or to `near`."""
     entries = [entry for log in logs for entry in log.entries]
     times = chain(
-        (each.time for each in entries if each.has_year),
+        (entry.time for entry in entries if entry.has_year),
         (zone.seconds for log in logs for zone in log.zones),
         [near] if near else (),
-        (each.time for each in entries),
+        (entry.time for entry in entries),
     )
     near = next(filter(is_plausible, times), 0.0)
     for entry in entries:
@@ -31,7 +36,9 @@ def complete_dates(logs: Sequence[Log], near: float | None) -> None:
 
 
 def _take_own_zone(log: Log) -> None:
-    """A log has several zones if the clocks were changed for the summer. The latest one before a line counts."""
+    """Apply the zones that a log names to its other lines. After a change to summer time, the latest zone before a line
+    counts.
+    """
     zones = sorted(log.zones)
     local_times = [zone.seconds + (zone.ahead_s or 0) for zone in zones]
     for entry in log.entries:
@@ -43,7 +50,7 @@ def _take_own_zone(log: Log) -> None:
 
 
 def _guess_zone(logs: Sequence[Log]) -> None:
-    """Logs without a zone get that of other logs, or UTC as in containers: whichever puts them closer to those logs."""
+    """Give logs without a zone that of other logs, or UTC as in containers: whichever puts them closer to those logs."""
     known = [entry.time for log in logs for entry in log.entries if entry.has_zone]
     unknown = [entry for log in logs for entry in log.entries if not entry.has_zone]
     if not known or not unknown:
@@ -59,7 +66,9 @@ def _guess_zone(logs: Sequence[Log]) -> None:
 
 
 def _put_in_order(entries: list[Entry]) -> None:
-    """`journalctl -r` and clouds print the latest line first. etcd 3.4 gives some lines only whole seconds."""
+    """Reverse a log that is newest first, as from `journalctl -r` or a cloud. Then fix times that etcd 3.4 cuts to whole
+    seconds.
+    """
     steps = [later.time - earlier.time for earlier, later in pairwise(entries)]
     if sum(step <= -1 for step in steps) > sum(step >= 1 for step in steps):
         entries.reverse()
