@@ -1,4 +1,8 @@
-"""A cluster of third-party nodes as a model: its members, their connections, and the budgets of events."""
+"""Builds the model that `kubeproof explore --node` searches: a cluster of a third-party Raft implementation.
+
+An adapter (node.py) knows only how to take one step of one node. This module adds the rest: a network of FIFO connections or of
+datagrams, its faults, the budgets that limit how often each event happens, and the properties to check.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +51,7 @@ BYTES_SHOWN = 16
 
 
 class Delivered(NamedTuple):
-    """A message of a node."""
+    """A message in flight, with its sender."""
 
     sender: int
     message: Sent
@@ -115,16 +119,16 @@ class Cluster:
         assert isinstance(body, Delivered)
         return self._taken(state, RECEIVE, lambda: self.node.receive(state.number, state.state, body.sender, body.message))
 
-    def _taken(self, member: Member, event: str, asked: Callable[[], Answer | None]) -> Step | None:
+    def _taken(self, member: Member, event: str, call_node: Callable[[], Answer | None]) -> Step | None:
         try:
-            answer = asked()
+            result = call_node()
         except Panic as panic:
             return Step(Panicked(member.number, str(panic)))
-        if answer is None:
+        if result is None:
             return None
-        reached = self.node.observe(member.number, answer.state)
-        state = after(member, self.observe(member), reached, answer, event)
-        return Step(state, tuple([Message(sent.to - 1, Delivered(member.number, sent)) for sent in answer.sends]))
+        reached = self.node.observe(member.number, result.state)
+        state = after(member, self.observe(member), reached, result, event)
+        return Step(state, tuple([Message(sent.to - 1, Delivered(member.number, sent)) for sent in result.sends]))
 
 
 def model(
@@ -155,10 +159,13 @@ def model(
     - With `symmetry`, states that differ only in the numbers of candidates are equal. InvalidInput if the node cannot be
       renamed.
     """
-    network = (BREAKS,) if capacity else (DROP, DUPLICATE)
-    happens = {name: budget for name, budget in budgets.items() if budget != 0 and (name in network or name not in NETWORK)}
-    never = frozenset((*costs.values(), BREAKS)) - happens.keys()
-    finite = tuple([name for name, budget in happens.items() if budget is not None])
+    network_faults = (BREAKS,) if capacity else (DROP, DUPLICATE)
+    # Drop the budgets that are zero, and those for the faults of the other kind of network.
+    active_budgets = {
+        name: budget for name, budget in budgets.items() if budget != 0 and (name in network_faults or name not in NETWORK)
+    }
+    never = frozenset((*costs.values(), BREAKS)) - active_budgets.keys()
+    finite = tuple([name for name, budget in active_budgets.items() if budget is not None])
     cluster = Cluster(node, members, terms, candidates or members, capacity > 0, never, costs)
     return Model(
         cluster,
@@ -166,10 +173,10 @@ def model(
         Network.FIFO if capacity else Network.CONSUMED,
         capacity * members * (members - 1) if capacity else messages,
         capacity or None,
-        happens,
+        active_budgets,
         symmetry=_symmetry(node, candidates or members) if symmetry else None,
         always=properties.always(cluster.observe, leaves_out),
-        sometimes=properties.sometimes(cluster.observe, proposes=COSTS[PROPOSE] in happens),
+        sometimes=properties.sometimes(cluster.observe, proposes=COSTS[PROPOSE] in active_budgets),
         recoverable=(properties.can_commit(cluster.observe, finite),) if recovery else (),
         describe=Describing(cluster).describe,
         bounds={"terms": terms},
@@ -182,8 +189,8 @@ def _symmetry(node: Node, alike: int) -> Symmetry:
     if not isinstance(node, Renaming):
         raise InvalidInput("symmetry", None, f"expected a node that can be renamed, which {node.name} cannot")
 
-    def rename(value: object, places: Sequence[int]) -> object:
-        numbers = [place + 1 for place in places]
+    def rename(value: object, permutation: Sequence[int]) -> object:
+        numbers = [component + 1 for component in permutation]
         match value:
             case Member(number, state):
                 return value._replace(number=numbers[number - 1], state=node.rename_state(number, state, numbers))
@@ -216,7 +223,7 @@ class Describing:
 
 def _body(body: Hashable) -> str:
     """Format a body that consists of names and values; any other body as text."""
-    if isinstance(body, tuple) and all(isinstance(each, tuple) and len(each) == 2 for each in body):
+    if isinstance(body, tuple) and all(isinstance(item, tuple) and len(item) == 2 for item in body):
         return ", ".join(f"{name} {in_brief(value)}" for name, value in body)
     return str(body)
 
@@ -230,8 +237,8 @@ def in_brief(value: object) -> str:
     return str(value)
 
 
-def _observed(seen: Observed) -> str:
-    log = " ".join(f"{entry.term}/{entry.index}" for entry in seen.log)
-    vote = f" voted for {seen.voted_for}" if seen.voted_for else ""
-    progress = "".join(f" {each.node} has {each.match_index}, next {each.next_index}" for each in seen.progress)
-    return f"{seen.role.value} term {seen.term}{vote} commit {seen.commit_index} log [{log}]{progress}"
+def _observed(observed: Observed) -> str:
+    log = " ".join(f"{entry.term}/{entry.index}" for entry in observed.log)
+    vote = f" voted for {observed.voted_for}" if observed.voted_for else ""
+    progress = "".join(f" {peer.node} has {peer.match_index}, next {peer.next_index}" for peer in observed.progress)
+    return f"{observed.role.value} term {observed.term}{vote} commit {observed.commit_index} log [{log}]{progress}"

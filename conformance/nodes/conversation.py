@@ -1,4 +1,9 @@
-"""Calls a child process in the node protocol, and validates its responses."""
+"""The client side of the node protocol, by which kubeproof drives a third-party Raft program (docs/node-protocol.md).
+
+A `Conversation` starts the program, checks its version and options, encodes calls and decodes responses. The program is the
+user's code, so every response is validated, and a mistake becomes a one-line error that names the call and the field. `process`
+does the I/O underneath, and `child` decides which calls to make.
+"""
 
 from __future__ import annotations
 
@@ -125,8 +130,8 @@ class Conversation:
         """Check the rules that types do not express."""
         self._require_members(call, "voted_for", observation.voted_for)
         self._require_members(call, "leader", observation.leader)
-        for each in observation.progress:
-            self._require_members(call, "progress.node", each.node)
+        for peer in observation.progress:
+            self._require_members(call, "progress.node", peer.node)
         first = observation.log[0].index
         for at, entry in enumerate(observation.log, first):
             if entry.index != at:

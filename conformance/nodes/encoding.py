@@ -1,7 +1,10 @@
-"""impl/raft in the format of the node protocol, which another program must use to be compared with it.
+"""Encodes the states, events and messages of impl/raft in the JSON of the node protocol.
 
-State and messages are objects with the field names of impl/raft/state.py, types.py and systems/raft/model/state.py. Zero and
-empty values are left out. Enumerations are written as their names, bytes as text with one character per byte. Membership
+`kubeproof compare` checks that another Raft program takes the same steps as the reference. To compare whole states, both must
+use the same encoding, which this module defines.
+
+States and messages are objects with the field names of impl/raft/state.py, types.py and systems/raft/model/state.py. Zero and
+empty values are omitted. Enumerations are written as their names, and bytes as text with one character per byte. Membership
 changes are written as in etcd-io/raft's datadriven files: `v1 l2 r3`.
 """
 
@@ -43,9 +46,9 @@ def plain(value: object) -> Any:
     if isinstance(value, frozenset):
         return sorted(value)
     if isinstance(value, tuple) and hasattr(value, "_fields"):
-        named = {name.rstrip("_"): plain(each) for name, each in zip(value._fields, value, strict=True)}
-        return {name: each for name, each in named.items() if each}
-    return [plain(each) for each in value] if isinstance(value, tuple) else value
+        named = {name.rstrip("_"): plain(item) for name, item in zip(value._fields, value, strict=True)}
+        return {name: item for name, item in named.items() if item}
+    return [plain(item) for item in value] if isinstance(value, tuple) else value
 
 
 # ---- a member
@@ -53,13 +56,13 @@ def plain(value: object) -> Any:
 
 def told(state: Running, events: Iterable[system.Event]) -> bytes:
     """Encode a member's response to `observe`."""
-    offered = tuple([protocol.Event(each.name, words_of(each.argument)) for each in events])
+    offered = tuple([protocol.Event(event.name, words_of(event.argument)) for event in events])
     raft = state.node.raft
     return protocol.encoded(
         protocol.Situation(
             role=ROLES[state.role],
             term=state.term,
-            log=tuple([protocol.Entry(each.index, each.term, each.data.decode("latin-1")) for each in state.log]),
+            log=tuple([protocol.Entry(entry.index, entry.term, entry.data.decode("latin-1")) for entry in state.log]),
             commit_index=state.commit,
             voted_for=raft.vote,
             leader=raft.lead,
@@ -103,7 +106,7 @@ def words_of(argument: object) -> int | str | None:
 
 
 def sends_of(number: int, sends: tuple[system.Message, ...]) -> tuple[Sent, ...]:
-    """Return a member's messages to others, and the reads that it answers. Applied entries are part of its state."""
+    """Convert a member's messages to others, and the reads that it serves. Applied entries are part of its state."""
     return tuple([sent for message in sends for sent in _sent(number, message.body)])
 
 
@@ -123,24 +126,24 @@ def encoded(message: Message) -> str:
 
 def decoded(body: str) -> Message:
     """Decode the body of a message. Messages of the storage threads, which contain responses, are never sent."""
-    told_ = json.decode(body)
-    fields: dict[str, Any] = {("from_" if name == "from" else name): value for name, value in told_.items()}
+    raw = json.decode(body)
+    fields: dict[str, Any] = {("from_" if name == "from" else name): value for name, value in raw.items()}
     fields["type"] = MessageType[fields["type"]]
-    fields["entries"] = tuple([_entry(each) for each in fields.get("entries", ())])
+    fields["entries"] = tuple([_entry(entry) for entry in fields.get("entries", ())])
     fields["context"] = fields.get("context", "").encode("latin-1")
     if "snapshot" in fields:
         fields["snapshot"] = _snapshot(fields["snapshot"])
     return Message(**fields)
 
 
-def _entry(told_: Mapping[str, Any]) -> Entry:
-    type_ = EntryType[told_.get("type", "EntryNormal")]
-    return Entry(told_.get("term", 0), told_.get("index", 0), type_, told_.get("data", "").encode("latin-1"))
+def _entry(raw: Mapping[str, Any]) -> Entry:
+    type_ = EntryType[raw.get("type", "EntryNormal")]
+    return Entry(raw.get("term", 0), raw.get("index", 0), type_, raw.get("data", "").encode("latin-1"))
 
 
-def _snapshot(told_: Mapping[str, Any]) -> Snapshot:
+def _snapshot(raw: Mapping[str, Any]) -> Snapshot:
     membership: dict[str, Any] = {
-        name: value if isinstance(value, bool) else tuple(value) for name, value in told_.get("conf_state", {}).items()
+        name: value if isinstance(value, bool) else tuple(value) for name, value in raw.get("conf_state", {}).items()
     }
-    data = told_.get("data", "").encode("latin-1")
-    return Snapshot(told_.get("index", 0), told_.get("term", 0), ConfState(**membership), data)
+    data = raw.get("data", "").encode("latin-1")
+    return Snapshot(raw.get("index", 0), raw.get("term", 0), ConfState(**membership), data)

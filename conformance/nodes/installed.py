@@ -1,6 +1,8 @@
-"""Third-party releases, each installed with its dependencies in a folder of its own.
+"""Installs and imports pinned releases of the Python Raft libraries that kubeproof can explore (`kubeproof adapters`).
 
-pip fetches them from the package index, and checks their pinned digests.
+Several versions of one library are needed side by side, so they cannot be ordinary dependencies. pip installs each release into
+a cache folder of its own, and checks its pinned digests. `Release.load` imports it from there without leaving it in
+`sys.modules`. `programs` uses the same helpers to build the Go and Rust adapters.
 """
 
 from __future__ import annotations
@@ -54,14 +56,14 @@ class Release:
         return f"{self.package.name} {self.package.version}"
 
     def folder(self) -> Path:
-        """The folder of this release, installed or not."""
+        """Return the folder of this release, installed or not."""
         return cache_folder() / self.package.name / self.package.version
 
     def is_installed(self) -> bool:
         return (self.folder() / self.modules[0]).is_dir()
 
     def missing(self) -> str | None:
-        """Explain how to install the release; None if it is installed."""
+        """Explain how to install the release. Return None if it is installed."""
         return None if self.is_installed() else f"{self.name} is not installed: `kubeproof adapters` does that"
 
     def install(self) -> None:
@@ -70,14 +72,14 @@ class Release:
             return
         target = self.folder()
         with fresh_folder(target.parent) as fresh:
-            wanted = fresh / "requirements.txt"
+            requirements = fresh / "requirements.txt"
             lines = [f"{name}=={version} --hash=sha256:{digest}\n" for name, version, digest in (self.package, *self.needs)]
-            wanted.write_text("".join(lines))
+            requirements.write_text("".join(lines))
             python = _python_with_pip(fresh)
             pip = [python, "-m", "pip", "--disable-pip-version-check", "install", "-q", "--retries", "1"]
             if python == sys.executable and _setuptools_builds_wheels():
                 pip.append("--no-build-isolation")  # otherwise pip installs setuptools again for each release
-            run_installer([*pip, "--no-deps", "--require-hashes", "-r", str(wanted), "--target", str(fresh / "installed")])
+            run_installer([*pip, "--no-deps", "--require-hashes", "-r", str(requirements), "--target", str(fresh / "installed")])
             (fresh / "installed").replace(target)
 
     def require(self) -> None:
@@ -115,9 +117,10 @@ def run_installer(command: Sequence[str], folder: Path | None = None) -> None:
         _, stderr = process.communicate()
     if process.returncode != 0:
         lines = [line.strip() for line in stderr.decode(errors="replace").splitlines() if line.strip()]
-        errors = [line.removeprefix("ERROR: ") for line in lines if line.startswith("ERROR: ")]  # pip adds hints after them
-        of_cargo = [line.removeprefix("error: ") for line in lines if line.startswith("error: ")][:1]  # its causes follow
-        raise CannotBeInstalled((errors or of_cargo or lines or [f"{command[0]} exited with code {process.returncode}"])[-1])
+        pip_errors = [line.removeprefix("ERROR: ") for line in lines if line.startswith("ERROR: ")]  # pip adds hints after them
+        cargo_errors = [line.removeprefix("error: ") for line in lines if line.startswith("error: ")][:1]  # its causes follow
+        reasons = pip_errors or cargo_errors or lines or [f"{command[0]} exited with code {process.returncode}"]
+        raise CannotBeInstalled(reasons[-1])
 
 
 def _python_with_pip(folder: Path) -> str:
@@ -129,7 +132,7 @@ def _python_with_pip(folder: Path) -> str:
 
 
 def _setuptools_builds_wheels() -> bool:
-    """Whether this Python has setuptools 70.1 or newer. Older ones need the package wheel."""
+    """Return whether this Python has setuptools 70.1 or newer. Older ones need the package wheel."""
     try:
         major, minor, *_ = version("setuptools").split(".")
     except PackageNotFoundError:
@@ -145,10 +148,12 @@ def _loaded(release: Release, module: str) -> ModuleType:
 
 @contextmanager
 def _imported_from(path: Path, names: Collection[str]) -> Iterator[None]:
+    """Import the packages `names` from `path` within the block, and restore `sys.modules` afterwards."""
+
     def theirs() -> list[str]:
         return [name for name in sys.modules if name.partition(".")[0] in names]
 
-    found = {name: sys.modules.pop(name) for name in theirs()}
+    hidden = {name: sys.modules.pop(name) for name in theirs()}
     sys.path.insert(0, str(path))
     try:
         with warnings.catch_warnings():
@@ -158,4 +163,4 @@ def _imported_from(path: Path, names: Collection[str]) -> Iterator[None]:
         sys.path.remove(str(path))
         for name in theirs():
             del sys.modules[name]
-        sys.modules.update(found)
+        sys.modules.update(hidden)

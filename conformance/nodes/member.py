@@ -1,4 +1,9 @@
-"""A node as a component: its local state, and the part of its history that its promises depend on."""
+"""The state of one third-party Raft node in an explored cluster, and the checks on each of its steps.
+
+The explorer checks invariants on single states, but some guarantees are about change: a term never falls, a vote is never
+replaced, an acknowledged entry is never lost. So `after` compares the observations before and after a step, and stores the
+names of the violated properties in the new `Member`, where the invariants of properties.py find them.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +15,7 @@ from kubeproof.conformance.nodes.node import RESTART, Answer, Observed, Role, St
 class Member(NamedTuple):
     """A running node. `acknowledged` is the last index that it has acknowledged to the leader of its term.
 
-    `broken` names the promises that the step to this state has broken.
+    `broken` names the properties that the step to this state has violated.
     """
 
     number: int
@@ -26,38 +31,40 @@ class Panicked(NamedTuple):
     reason: str
 
 
-def after(member: Member, before: Observed, reached: Observed, answer: Answer, event: str) -> Member:
-    """Return the member after a step of its node."""
+def after(member: Member, before: Observed, reached: Observed, result: Answer, event: str) -> Member:
+    """Return the member after a step, having checked every intermediate observation against the one before."""
     broken: list[str] = []
     acknowledged = member.acknowledged
-    seen = before
-    for each in (*answer.between, reached):
-        if each.term != seen.term:
+    previous = before
+    for current in (*result.between, reached):
+        if current.term != previous.term:
             acknowledged = 0
-        broken += broken_promises(seen, each, acknowledged, restarts=event == RESTART)
-        seen = each
-    told = [sent.acknowledges for sent in answer.sends if sent.acknowledges is not None and sent.term in (None, seen.term)]
-    return Member(member.number, answer.state, max([acknowledged, *told]), tuple(dict.fromkeys(broken)))
+        broken += broken_promises(previous, current, acknowledged, restarts=event == RESTART)
+        previous = current
+    newly_acknowledged = [
+        sent.acknowledges for sent in result.sends if sent.acknowledges is not None and sent.term in (None, previous.term)
+    ]
+    return Member(member.number, result.state, max([acknowledged, *newly_acknowledged]), tuple(dict.fromkeys(broken)))
 
 
 def broken_promises(before: Observed, after: Observed, acknowledged: int, *, restarts: bool) -> list[str]:
-    """Return the names of the promises that are broken between two observations; see properties.py."""
+    """Return the names of the properties that are violated between two observations (see properties.py)."""
     same_term = before.term == after.term
-    leads_on = before.role is after.role is Role.LEADER and same_term and not restarts
+    stays_leader = before.role is after.role is Role.LEADER and same_term and not restarts
     kept = {
         "term_never_falls": before.term <= after.term,
         "votes_once": not (same_term and before.voted_for) or after.voted_for == before.voted_for,
         "commit_index_never_falls": restarts or before.commit_index <= after.commit_index,
-        "match_index_never_falls": not leads_on or _matches_grow(before, after),
-        "own_term_committed": not leads_on or _commits_own_term(before, after),
+        "match_index_never_falls": not stays_leader or _matches_grow(before, after),
+        "own_term_committed": not stays_leader or _commits_own_term(before, after),
         "acknowledged_entries_kept": not same_term or _keeps(before, after, acknowledged),
     }
     return [name for name, is_kept in kept.items() if not is_kept]
 
 
 def _matches_grow(before: Observed, after: Observed) -> bool:
-    was = {each.node: each.match_index for each in before.progress}
-    return all(was.get(each.node, 0) <= each.match_index for each in after.progress)
+    old_matches = {peer.node: peer.match_index for peer in before.progress}
+    return all(old_matches.get(peer.node, 0) <= peer.match_index for peer in after.progress)
 
 
 def _commits_own_term(before: Observed, after: Observed) -> bool:
@@ -67,14 +74,19 @@ def _commits_own_term(before: Observed, after: Observed) -> bool:
 
 
 def _keeps(before: Observed, after: Observed, acknowledged: int) -> bool:
-    """Whether a node has kept its acknowledged entries. Compacted entries count as kept."""
+    """Return whether a node has kept its acknowledged entries. Compacted entries count as kept."""
     if not (before.log and after.log):
         return all(entry.index > acknowledged for entry in before.log)
-    there = {entry.index: entry for entry in after.log}
+    remaining = {entry.index: entry for entry in after.log}
     # The first entry of a log stands for compacted ones. It has the term of the last of them, but not its data.
     first = max(before.log[0].index, after.log[0].index)
-    return all(
-        entry.index in there and (there[entry.index].term == entry.term if entry.index == first else there[entry.index] == entry)
-        for entry in before.log
-        if after.log[0].index <= entry.index <= acknowledged
-    )
+    for entry in before.log:
+        if not after.log[0].index <= entry.index <= acknowledged:
+            continue
+        if entry.index not in remaining:
+            return False
+        kept = remaining[entry.index]
+        is_same = kept.term == entry.term if entry.index == first else kept == entry
+        if not is_same:
+            return False
+    return True

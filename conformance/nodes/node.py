@@ -1,8 +1,11 @@
-"""The interface of a node of a replicated log: pure steps, for an event or a message in a given state.
+"""The interface that an adapter implements so that kubeproof can explore a third-party Raft library.
 
-States and messages are the implementation's own, and opaque here. `observe` and `Sent` expose the values that properties need.
-Steps are pure: the same call always has the same result, independent of earlier calls. States and messages are hashable and
-canonical: they contain nothing that cannot affect later steps.
+The explorer branches: it tries many events from the same state. So a `Node` is not a running server, but a set of pure
+functions from a state and an event or message to the next state. The same call must always have the same result, whatever came
+before.
+
+States and messages are the implementation's own, and opaque here. They must be hashable and canonical, which means that they
+contain nothing that cannot affect later steps. `observe` and `Sent` expose the few values that the properties need.
 """
 
 from __future__ import annotations

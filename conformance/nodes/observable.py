@@ -1,4 +1,7 @@
-"""Compares any node with the reference by what can be observed: the envelopes of messages, and the public state.
+"""Black-box differential testing of any Raft implementation against impl/raft, for `kubeproof compare`.
+
+`agreement` needs a program that encodes its whole state like the reference. This module compares only what can be observed from
+outside: role, term, log and other public state, and the envelope of each message (all but its body).
 
 The two implementations run in pairs. A pair has a state of each, and its messages have a body of each, so neither needs to
 read the other's. Bodies are compared by their effects at the receiver. A cluster of pairs is explored like any other, so each
@@ -45,7 +48,7 @@ class Pairs:
 
     def differences(self) -> list[Difference]:
         """Return the differences in the steps that were compared."""
-        return [each for each in self.compared.values() if each is not None]
+        return [found for found in self.compared.values() if found is not None]
 
     def initial_difference(self, number: int) -> Difference | None:
         """Compare the first states of a member."""
@@ -87,9 +90,10 @@ class Pairs:
     # ---- comparison
 
     def _both(self, number: int, before: Pair, step: Hashable, cause: Cause, ours: Result, theirs: Result) -> Answer | None:
+        """Record whether the two results differ. If they agree, return them as one step of the pair."""
         history = self._histories.get((number, before), ())
-        seen = _public(self.observe(number, before))
-        found = difference(number, seen, cause, *self._outcomes(number, ours, theirs), history)
+        observed = _public(self.observe(number, before))
+        found = difference(number, observed, cause, *self._outcomes(number, ours, theirs), history)
         self.compared[number, before, step] = found
         if found is not None or ours is None:
             return None
@@ -105,13 +109,14 @@ class Pairs:
     def _outcomes(self, number: int, ours: Result, theirs: Result) -> tuple[Outcome, Outcome]:
         """Reduce two results to what is compared."""
         if isinstance(ours, Died) and isinstance(theirs, Died):
-            return ours, ours  # each has its own words
+            return ours, ours  # The texts of two panics need not agree.
         one = _outcome(self.ours, number, ours)
         other = _outcome(self.theirs, number, theirs)
         if isinstance(ours, Answer) and isinstance(theirs, Answer):
             assert isinstance(one, Reached)
             assert isinstance(other, Reached)
-            if any(each.next_index is None for each in self.theirs.observe(number, theirs.state).progress):
+            # Not every implementation has a next index. It is then omitted on both sides.
+            if any(peer.next_index is None for peer in self.theirs.observe(number, theirs.state).progress):
                 one = one._replace(told=_public(self.ours.observe(number, ours.state), has_next_index=False))
             if len(one.sends) == len(other.sends):
                 other = other._replace(sends=tuple(map(_named_as, one.sends, other.sends)))
@@ -130,15 +135,15 @@ def _result(step: Callable[[], Answer | None]) -> Result:
         return Died(str(panic))
 
 
-def _by_receiver(answer: Answer) -> list[Sent]:
+def _by_receiver(result: Answer) -> list[Sent]:
     """Return a step's messages. Only the order of those to the same receiver can be observed."""
-    return sorted(answer.sends, key=lambda message: message.to)
+    return sorted(result.sends, key=lambda message: message.to)
 
 
 def _outcome(node: Node, number: int, result: Result) -> Outcome:
     if not isinstance(result, Answer):
         return result
-    envelopes = [each._replace(body="null", term=each.term or None) for each in _by_receiver(result)]
+    envelopes = [message._replace(body="null", term=message.term or None) for message in _by_receiver(result)]
     return Reached(_public(node.observe(number, result.state)), tuple(envelopes))
 
 
@@ -147,17 +152,17 @@ def _named_as(ours: Sent, theirs: Sent) -> Sent:
     return theirs if theirs.type in MessageType.__members__ else theirs._replace(type=ours.type)
 
 
-def _public(seen: Observed, *, has_next_index: bool = True) -> bytes:
+def _public(observed: Observed, *, has_next_index: bool = True) -> bytes:
     """Encode an observation without the data of entries, which each implementation makes up by itself."""
-    progress = [protocol.Progress(node, match, next_ if has_next_index else None) for node, match, next_ in seen.progress]
+    progress = [protocol.Progress(node, match, next_ if has_next_index else None) for node, match, next_ in observed.progress]
     return protocol.encoded(
         protocol.Observation(
-            seen.role.value,
-            seen.term,
-            tuple([protocol.Entry(each.index, each.term) for each in seen.log]),
-            seen.commit_index,
-            seen.voted_for,
-            seen.leader,
-            tuple(sorted(progress, key=lambda each: each.node)),
+            observed.role.value,
+            observed.term,
+            tuple([protocol.Entry(entry.index, entry.term) for entry in observed.log]),
+            observed.commit_index,
+            observed.voted_for,
+            observed.leader,
+            tuple(sorted(progress, key=lambda peer: peer.node)),
         )
     )

@@ -1,4 +1,9 @@
-"""The options of a third-party node: those that follow from a setup of Raft, and its own."""
+"""Decides which settings of a Raft scenario are passed on to a third-party node as its options.
+
+Scenarios are written for the reference model (`Setup`). Some of their settings concern only the environment, such as message
+loss; some only the reference supports; the rest, such as `pre_vote`, configure the node. A scenario may add options that are
+specific to one implementation under `node_options`, which `require_own` validates.
+"""
 
 from __future__ import annotations
 
@@ -31,14 +36,14 @@ def every_option(setup: Setup) -> Options:
 
 
 def options_to_explore(setup: Setup) -> Options:
-    """Return the same with one more term: the node offers the campaign that the cluster drops, so that it is counted."""
+    """Return all options, with one more term: the node must offer the campaign that the bound cuts off, to have it counted."""
     return every_option(setup) | {"terms": setup.terms + 1}
 
 
 def changed_options(setup: Setup) -> Options:
     """Return the options that differ from the defaults, except budgets."""
-    usual = _values(Setup())
-    return {name: value for name, value in every_option(setup).items() if value != usual[name] and name not in BUDGETS}
+    defaults = _values(Setup())
+    return {name: value for name, value in every_option(setup).items() if value != defaults[name] and name not in BUDGETS}
 
 
 def refuse(setup: Setup, names: Collection[str], why: str) -> None:
@@ -60,4 +65,4 @@ def require_own(own: Mapping[str, Option], defaults: Mapping[str, Option]) -> No
 
 
 def _values(setup: Setup) -> Options:
-    return {each.name: getattr(setup, each.name) for each in fields(Setup)}
+    return {field.name: getattr(setup, field.name) for field in fields(Setup)}

@@ -1,4 +1,9 @@
-"""Outcomes of steps in the format of the node protocol, for the reference and for programs, and their differences."""
+"""Compares the outcome of one step of a third-party Raft program with that of the reference.
+
+An outcome is the observed state and the sent messages, or a panic, or "not enabled". Both sides are encoded as in the node
+protocol. If they differ, a `Difference` records the state before, the event, both outcomes and the paths of the differing
+fields. All methods of `kubeproof compare` report in this form.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +92,10 @@ def difference(
     one = _as_json(ours)
     other = _as_json(theirs)
     state = None if before is None else json.decode(before)
-    fields = _differing(one, other) if type(ours) is type(theirs) else {PANIC, ENABLED} & {*one, *other}
+    if type(ours) is type(theirs):
+        fields = _differing(one, other)
+    else:  # One side has panicked or is not enabled, so comparing states would only add noise.
+        fields = {PANIC, ENABLED} & {*one, *other}
     return Difference(number, state, described(cause), one, other, tuple(sorted(fields)), tuple(map(described, history)))
 
 
@@ -102,7 +110,7 @@ def described(cause: Cause | str) -> Any:
 def _as_json(outcome: Outcome) -> Any:
     match outcome:
         case Reached(situation, sends):
-            return {"sends": [_message(each) for each in sends], **json.decode(situation)}
+            return {"sends": [_message(sent) for sent in sends], **json.decode(situation)}
         case Died(words):
             return {PANIC: words}
     return {ENABLED: False}

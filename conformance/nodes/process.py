@@ -1,6 +1,8 @@
-"""Runs a program that responds to lines with lines, within limits of time and size, and always ends it.
+"""Runs a third-party Raft program as a child process, and exchanges lines with it over standard input and output.
 
-A watchdog kills the program when this process ends for any reason, since a program that hangs would not notice.
+This is the transport of the node protocol, below `conversation`. The program may hang, crash or flood its output. So all pipes
+are non-blocking, each response has a time and a size limit, and an error quotes the end of the program's standard error. A
+watchdog kills the program when kubeproof exits for any reason, since a program that hangs would not notice.
 """
 
 from __future__ import annotations
@@ -61,13 +63,14 @@ class Process:
         """Send these lines without waiting in between, and return the response to each."""
         self._surplus += self._answers()
         if self._surplus or self._unread:
-            unasked = b"".join([*self._surplus, self._unread])
-            raise self.failed(f"sent unexpected output: {shown(unasked)}")
-        answers: list[bytes] = []
+            unexpected = b"".join([*self._surplus, self._unread])
+            raise self.failed(f"sent unexpected output: {shown(unexpected)}")
+        responses: list[bytes] = []
         unsent = memoryview(b"".join([line + b"\n" for line in lines]))
         deadline = time.monotonic() + self._answer_s
         self._poll.register(self._stdin, select.POLLOUT)
-        while len(answers) < len(lines) or (unsent and len(answers) == len(lines)):
+        # Write and read together, since the program may block on a full pipe before it has read all calls.
+        while len(responses) < len(lines) or (unsent and len(responses) == len(lines)):
             left_s = deadline - time.monotonic()
             ready = self._poll.poll(max(0, left_s * 1000))
             if left_s <= 0 or not ready:
@@ -78,10 +81,10 @@ class Process:
                 elif pipe == self._stderr:
                     self._hear()
                 elif arrived := self._answers():
-                    answers += arrived
+                    responses += arrived
                     deadline = time.monotonic() + self._answer_s
-        self._surplus = answers[len(lines) :]
-        return answers[: len(lines)]
+        self._surplus = responses[len(lines) :]
+        return responses[: len(lines)]
 
     def stop(self) -> None:
         """Close the program's input, and kill the program if it does not exit by itself."""
@@ -92,8 +95,10 @@ class Process:
         deadline = time.monotonic() + 0.1
         while self._hear() and time.monotonic() < deadline:
             pass
-        words = _last_line(self._words)
-        return InvalidInput(self._where, None, f"{self.called} {problem}" + (f"; standard error: {words}" if words else ""))
+        last_error = _last_line(self._words)
+        return InvalidInput(
+            self._where, None, f"{self.called} {problem}" + (f"; standard error: {last_error}" if last_error else "")
+        )
 
     def _send(self, unsent: memoryview) -> memoryview:
         try:
@@ -125,14 +130,14 @@ class Process:
     def _hear(self) -> bool:
         """Read standard error, and keep its end. Returns whether there may be more."""
         try:
-            heard = os.read(self._stderr, READ_BYTES)
+            chunk = os.read(self._stderr, READ_BYTES)
         except BlockingIOError:
             return False
-        if not heard:
+        if not chunk:
             with suppress(KeyError):
                 self._poll.unregister(self._stderr)
-        self._words = (self._words + heard)[-WORDS_BYTES_MAX:]
-        return bool(heard)
+        self._words = (self._words + chunk)[-WORDS_BYTES_MAX:]
+        return bool(chunk)
 
     def _how_it_ended(self) -> str:
         try:
@@ -164,9 +169,9 @@ def _pipes(child: subprocess.Popen[bytes]) -> tuple[IO[bytes], IO[bytes], IO[byt
     return child.stdin, child.stdout, child.stderr
 
 
-def _last_line(words: bytes) -> str:
+def _last_line(stderr: bytes) -> str:
     """Return the message of a panic, or else the last line."""
-    lines = [line for line in words.splitlines() if line.strip()]
+    lines = [line for line in stderr.splitlines() if line.strip()]
     panics = [line for line in lines if line.startswith(b"panic: ")]
     return shown((panics or lines or [b""])[-1])
 

@@ -1,4 +1,8 @@
-"""The node programs that ship as sources, and are built on the user's machine. Lock files pin their dependencies."""
+"""Builds the adapters for etcd-io/raft, hashicorp/raft and tikv's raft, which are small Go and Rust programs.
+
+They ship as sources, with lock files that pin their dependencies, and `kubeproof adapters` compiles them on the user's machine.
+A binary is cached under the digest of its sources, so that a changed adapter is never confused with an old build.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +66,7 @@ class Program:
         return self.built().is_file()
 
     def why_not_built(self) -> str | None:
-        """Explain how to build the program; None if it is built."""
+        """Explain how to build the program. Return None if it is built."""
         if self.is_built():
             return None
         adapters = f"`kubeproof adapters {self.name}`"
@@ -85,4 +89,4 @@ class Program:
 ETCD = Program("etcd-raft", "etcd_raft_go", GO)
 HASHICORP = Program("hashicorp-raft", "hashicorp_raft", GO)
 TIKV = Program("tikv-raft", "tikv_raft", RUST)
-PROGRAMS = {each.name: each for each in (ETCD, HASHICORP, TIKV)}
+PROGRAMS = {program.name: program for program in (ETCD, HASHICORP, TIKV)}

@@ -1,4 +1,9 @@
-"""Properties of any Raft node, evaluated on observations. Those that systems/raft/model also has have the same names there."""
+"""The properties that `kubeproof explore --node` checks on a cluster of any Raft implementation.
+
+They read only a node's `Observed` values (role, term, log, commit index, progress), so they need no knowledge of its internals.
+There are invariants, witnesses that a meaningful search must reach, and one recovery property. Those that systems/raft/model
+also has have the same ids there.
+"""
 
 from __future__ import annotations
 
@@ -44,8 +49,8 @@ def election_safety(one: Observed, other: Observed) -> bool:
 
 def log_matching(one: Observed, other: Observed) -> bool:
     """If two logs have an entry with the same index and term, they are equal up to this entry."""
-    its = {entry.index: entry for entry in other.log}
-    shared = [entry.index for entry in one.log if entry.index in its and its[entry.index].term == entry.term]
+    other_entries = {entry.index: entry for entry in other.log}
+    shared = [entry.index for entry in one.log if entry.index in other_entries and other_entries[entry.index].term == entry.term]
     return _agree(one.log, other.log, max(shared, default=0))
 
 
@@ -67,12 +72,14 @@ def _complete(leader: Observed, member: Observed) -> bool:
 
 
 def _agree(mine: tuple[Entry, ...], theirs: tuple[Entry, ...], last: int) -> bool:
-    """Whether two logs agree up to an index, as far as both have it. The entry that stands for compacted ones has no data."""
+    """Return whether two logs agree up to an index, where both have entries. A log's first entry has only its term."""
     if not mine or not theirs:
         return True
     first = max(mine[0].index, theirs[0].index)
-    its = {entry.index: entry for entry in theirs}
-    common = [(entry, its[entry.index]) for entry in mine if first <= entry.index <= last and entry.index in its]
+    their_entries = {entry.index: entry for entry in theirs}
+    common = [
+        (entry, their_entries[entry.index]) for entry in mine if first <= entry.index <= last and entry.index in their_entries
+    ]
     return all(entry.term == other.term and (entry.index == first or entry == other) for entry, other in common)
 
 
@@ -81,7 +88,7 @@ def _agree(mine: tuple[Entry, ...], theirs: tuple[Entry, ...], last: int) -> boo
 
 def next_index_above_match_index(leader: Observed) -> bool:
     """A leader never resends entries that a follower is known to have."""
-    return all(each.next_index is None or each.match_index < each.next_index for each in leader.progress)
+    return all(peer.next_index is None or peer.match_index < peer.next_index for peer in leader.progress)
 
 
 # ---- all properties
@@ -94,15 +101,15 @@ OF_STEPS = {
     "own_term_committed": "A leader commits by counting only entries of its term.",
     "acknowledged_entries_kept": "A node keeps the entries that it has acknowledged, as long as the term lasts.",
 }
-"""The promises that member.py checks at each step."""
+"""The properties that member.py checks at each step."""
 
 
-def _keeps(promise: str) -> Callable[[Local], bool]:
-    return lambda state: not (isinstance(state, Member) and promise in state.broken)
+def _keeps(property_id: str) -> Callable[[Local], bool]:
+    return lambda state: not (isinstance(state, Member) and property_id in state.broken)
 
 
 def always(observe: Observe, leaves_out: Collection[str]) -> tuple[Property, ...]:
-    """Return the properties of every state, except those in `leaves_out`. InvalidInput for an unknown name."""
+    """Return the invariants, except those named in `leaves_out`. Raises InvalidInput for an unknown name."""
     observing = Observing(observe)
     two = observing.of_two
     properties = (
@@ -124,10 +131,10 @@ def always(observe: Observe, leaves_out: Collection[str]) -> tuple[Property, ...
         ),
         *(Property(id_, sentence, _keeps(id_)) for id_, sentence in OF_STEPS.items()),
     )
-    known = [each.id for each in properties]
+    known = [invariant.id for invariant in properties]
     if unknown := sorted(set(leaves_out) - set(known)):
         raise InvalidInput("leaves_out", None, f"expected some of {', '.join(known)}, got {', '.join(unknown)}")
-    return tuple([each for each in properties if each.id not in leaves_out])
+    return tuple([invariant for invariant in properties if invariant.id not in leaves_out])
 
 
 def sometimes(observe: Observe, *, proposes: bool) -> tuple[Property, ...]:
@@ -139,8 +146,8 @@ def sometimes(observe: Observe, *, proposes: bool) -> tuple[Property, ...]:
     def commits(state: Local) -> bool:
         if not isinstance(state, Member):
             return False
-        seen = observe(state)
-        return any(entry.data and entry.index <= seen.commit_index for entry in seen.log[1:])
+        observed = observe(state)
+        return any(entry.data and entry.index <= observed.commit_index for entry in observed.log[1:])
 
     elected = Property("elected", "A leader is elected.", leads)
     committed = Property("committed", "A proposal is committed.", commits)
@@ -151,29 +158,35 @@ def sometimes(observe: Observe, *, proposes: bool) -> tuple[Property, ...]:
 
 
 def can_commit(observe: Observe, without: tuple[str, ...]) -> Recoverable:
-    """A leader of the newest term can commit the entries that it has appended, by heartbeats and delivered messages alone.
+    """Return the property that a leader of the latest term can commit its entries, by heartbeats and deliveries alone.
 
-    It does not apply after a panic. Recovery uses no budget, but heartbeats must be unlimited.
+    It does not apply after a panic. Recovery uses no budget, so heartbeats must be unlimited.
     """
 
     def appended(state: Local) -> bool:
-        """Whether the member leads, and has an uncommitted entry of its term."""
+        """Return whether the member is leader, and has an uncommitted entry of its term."""
         if not isinstance(state, Member):
             return False
-        seen = observe(state)
-        return seen.role is Role.LEADER and seen.log[-1].term == seen.term and seen.log[-1].index > seen.commit_index
+        observed = observe(state)
+        return (
+            observed.role is Role.LEADER
+            and observed.log[-1].term == observed.term
+            and observed.log[-1].index > observed.commit_index
+        )
 
     def committed(state: Local) -> bool:
         if not isinstance(state, Member):
             return False
-        seen = observe(state)
-        return any(entry.term == seen.term for entry in seen.log if entry.index <= seen.commit_index)
+        observed = observe(state)
+        return any(entry.term == observed.term for entry in observed.log if entry.index <= observed.commit_index)
 
     def of_newest(holds: Callable[[Local], bool]) -> Callable[..., bool]:
         def of_all(*states: Local) -> bool:
             members = [state for state in states if isinstance(state, Member)]
-            newest = max((observe(member).term for member in members), default=0)
-            return len(members) == len(states) and any(holds(each) for each in members if observe(each).term == newest)
+            latest = max((observe(member).term for member in members), default=0)
+            return len(members) == len(states) and any(
+                holds(candidate) for candidate in members if observe(candidate).term == latest
+            )
 
         return of_all
 

@@ -1,6 +1,13 @@
-"""Node protocol v1: calls to a child process and its responses, one JSON object per line (docs/node-protocol.md).
+"""The wire types of the node protocol, version 1, by which kubeproof drives a Raft implementation in any language.
 
-The JSON Schema of a line is generated from these types, and stored in `node-v1.schema.json`.
+The implementation runs as a child process, and responds to each call with one line of JSON (docs/node-protocol.md):
+
+- `hello` requests its name, options and abilities (`Greeting`).
+- `init` starts it as a fresh node (`Begun`), and `restore` puts it into an earlier state (`Restored`).
+- `step` applies one event or message, and returns the messages that it sends (`Stepped`).
+- `observe` returns its state and the events that are possible next (`Situation`).
+
+node-v1.schema.json is generated from these classes and their docstrings.
 """
 
 from __future__ import annotations
@@ -12,8 +19,10 @@ from msgspec import Meta, Struct, field, json
 VERSION = 1
 STANDARD_EVENTS = ("campaign", "heartbeat", "propose", "restart")
 """node.py defines their meaning."""
-EVENTS_MAX, SENDS_MAX = 32, 64
-"""The greatest number of events in a state, and of messages in a step."""
+EVENTS_MAX = 32
+"""The greatest number of events that a state may offer."""
+SENDS_MAX = 64
+"""The greatest number of messages that a step may send."""
 
 COUNT_MAX = 2**63 - 1
 Count = Annotated[int, Meta(ge=0, le=COUNT_MAX)]
@@ -93,7 +102,7 @@ class Observe(_Call, tag="observe"):
 Call = Hello | Init | Restore | Step | Observe
 
 
-# ---- answers
+# ---- responses
 
 
 class Greeting(_Line):
@@ -106,7 +115,8 @@ class Greeting(_Line):
     events: OrNull[tuple[str, ...]] = ()
 
     def __post_init__(self) -> None:
-        self.options, self.events = self.options or {}, self.events or ()
+        self.options = self.options or {}
+        self.events = self.events or ()
 
 
 class Begun(_Line):
@@ -147,7 +157,9 @@ class Observation(_Line):
     progress: OrNull[tuple[Progress, ...]] = ()
 
     def __post_init__(self) -> None:
-        self.voted_for, self.leader, self.progress = self.voted_for or 0, self.leader or 0, self.progress or ()
+        self.voted_for = self.voted_for or 0
+        self.leader = self.leader or 0
+        self.progress = self.progress or ()
 
 
 class Situation(Observation):
@@ -170,7 +182,8 @@ class Stepped(_Line):
     panic: str | None = None
 
     def __post_init__(self) -> None:
-        self.sends, self.between = self.sends or (), self.between or ()
+        self.sends = self.sends or ()
+        self.between = self.between or ()
 
 
 Answer = Greeting | Begun | Restored | Situation | Stepped
