@@ -1,4 +1,13 @@
-"""Results and Runs for people: an HTML page, a text, and the formats of other viewers."""
+"""Presents results and traces to people: as terminal text, as an HTML page, and in the formats of other viewers.
+
+Nothing here decides a verdict. The command line and the library share these modules, so both print the same text.
+
+- results.py formats a result of any kind, reading it through fields.py. exploration.py, hazards.py, failover_table.py,
+  manifests.py, operators.py, components.py, store.py and timing.py format the results of single commands.
+- history.py reads a Run, kubeproof's trace file, for display. text.py prints it, exports.py converts it, and sequence.py lays
+  it out as a sequence diagram.
+- page.py fills the Jinja templates of `--report`. time_axis.py supplies the timeline of a control plane's logs.
+"""
 
 from __future__ import annotations
 
@@ -11,13 +20,13 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result
 
 
 def require_extra() -> None:
-    """Raise InvalidInput if pages cannot be written. After the work it would hide the verdict."""
+    """Raise InvalidInput if Jinja is missing. Commands call this first, since an error after the work would hide the verdict."""
     if find_spec("jinja2") is None:
         raise InvalidInput("--report", None, f"needs the extra `report`: {how_to_get('report')}")
 
 
 def write_report(file: BinaryIO, results: Sequence[Result]) -> None:
-    """Write an HTML page. Commands without a report import nothing else of this package, and start fast."""
+    """Write an HTML page. Jinja is optional and slow to import, so it is imported only here."""
     from kubeproof.conformance.report.page import write_page
 
     write_page(file, results)

@@ -1,4 +1,8 @@
-"""The result of `kubeproof conform` for one plan as text: that of an operator, then a table of the faults, and the hazards."""
+"""Formats the result of `kubeproof conform controller-manager` or `conform scheduler` for the terminal.
+
+A component is tested like an operator, so the text starts as in operators.py. Then follow a table of the tests by kind of
+fault, the known hazards (harmful behaviour that Kubernetes allows), and the differences from the reference.
+"""
 
 from __future__ import annotations
 
@@ -6,8 +10,8 @@ from collections.abc import Iterator, Sequence
 
 from msgspec import structs
 
-from kubeproof.conformance.report.operators import INDENT, ITEMS_MAX, count_tests, cut, labelled, operator_lines
-from kubeproof.conformance.report.results import printable
+from kubeproof.conformance.report.operators import ITEMS_MAX, count_tests, cut, labelled, operator_lines
+from kubeproof.conformance.report.results import INDENT, printable
 from kubeproof.conformance.run.details.campaign import ComponentDetails, FaultRow, KnownHazard
 from kubeproof.conformance.run.verdict import Result
 

@@ -1,4 +1,9 @@
-"""The result of an exploration as lines of text."""
+"""Formats the result of `kubeproof explore` for the terminal.
+
+A search is exhaustive only within its bounds, so `holds` alone would say too much. Besides the verdict and a counterexample,
+the text names the bounds that pruned transitions, the properties that were not checked, and the hazards: harmful situations
+that the system allows, each with the steps that reach it.
+"""
 
 from __future__ import annotations
 
@@ -8,12 +13,10 @@ from dataclasses import replace
 from msgspec import UNSET
 
 from kubeproof.conformance.report.hazards import story_of_hazard, summary_of
-from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, lines_for_people, printable
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts, SearchBound
 from kubeproof.conformance.run.properties import ENDED_EARLY
 from kubeproof.conformance.run.verdict import Result, Verdict, steps_text
-
-INDENT = " " * 10
 
 
 def exploration_lines(result: Result, *, verbose: bool = False) -> list[str]:

@@ -1,4 +1,8 @@
-"""Runs in the formats of other viewers."""
+"""Converts a trace for `kubeproof export`, so that it can be opened in existing viewers.
+
+ITF is a sequence of states, for the tools of Apalache and Quint. ShiViz draws a space-time diagram from vector clocks, which
+are computed here from the trace's messages. To add a format, write a function that yields its lines, and list it in FORMATS.
+"""
 
 from __future__ import annotations
 
@@ -10,19 +14,19 @@ from kubeproof.conformance.report.history import History
 
 
 def itf(history: History) -> Iterator[str]:
-    """Apalache's Informal Trace Format (ADR 015), which Quint's viewer reads, too: a state after each event."""
+    """Yield the trace in Apalache's Informal Trace Format (ADR 015), with the states of all actors after each event."""
     states: dict[str, Any] = {}
-    found = []
+    snapshots = []
     for index, event in enumerate(history.events):
         states |= history.state_after(event)
-        now = [[actor, _itf_value(state)] for actor, state in states.items()]
-        found.append({"#meta": {"index": index}, "action": event.action, "actor": event.actor, "states": {"#map": now}})
+        by_actor = [[actor, _itf_value(state)] for actor, state in states.items()]
+        snapshots.append({"#meta": {"index": index}, "action": event.action, "actor": event.actor, "states": {"#map": by_actor}})
     meta = {"format": "ITF", "source": history.header.source, "description": f"a Run of {history.header.system}"}
-    yield json.dumps({"#meta": meta, "vars": ["action", "actor", "states"], "states": found})
+    yield json.dumps({"#meta": meta, "vars": ["action", "actor", "states"], "states": snapshots})
 
 
 def _itf_value(value: Any) -> Any:
-    """A value with integers of any size. A field that is null is unknown, and left out."""
+    """Return a JSON value with ITF's notation for integers. A null stands for an unknown value, and is omitted."""
     if isinstance(value, Mapping):
         return {name: _itf_value(each) for name, each in value.items() if each is not None}
     if isinstance(value, list):
@@ -31,19 +35,20 @@ def _itf_value(value: Any) -> Any:
 
 
 def shiviz(history: History) -> Iterator[str]:
-    """A log for ShiViz: an event with its actor and vector clock, behind the expression that reads it."""
+    """Yield a log for ShiViz: the regular expression that parses it, then each event with its actor and vector clock."""
     yield r"(?<host>\S*) (?<clock>{[^}]*}) (?<event>.*)"
     yield ""
     clocks: dict[str, dict[str, int]] = {}
-    sent = {arrow.end: arrow.begin for arrow in history.arrows}
-    at: list[dict[str, int]] = []
+    send_of_receipt = {arrow.end: arrow.begin for arrow in history.arrows}
+    event_clocks: list[dict[str, int]] = []
     for number, event in enumerate(history.events):
         host = "_".join(event.actor.split())
         clock = clocks.setdefault(host, {})
-        for other, count in at[sent[number]].items() if number in sent else ():
-            clock[other] = max(count, clock.get(other, 0))
+        if number in send_of_receipt:
+            for other, count in event_clocks[send_of_receipt[number]].items():
+                clock[other] = max(count, clock.get(other, 0))
         clock[host] = clock.get(host, 0) + 1
-        at.append(dict(clock))
+        event_clocks.append(dict(clock))
         yield f"{host} {json.dumps(clock)} {event.action} {json.dumps(event.message or event.args or {})}"
 
 

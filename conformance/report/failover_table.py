@@ -1,4 +1,8 @@
-"""The results of `kubeproof explore failover --all` as a table of workloads by faults, in which letters stand for hazards."""
+"""Lays out the results of `kubeproof explore failover --all` as a table of workloads by faults.
+
+Each cell is one exploration, and lists the hazards that it has reached: harmful situations that Kubernetes allows, such as more
+pods than replicas. So that the table fits a terminal, a letter stands for each hazard, and a legend explains the letters.
+"""
 
 from __future__ import annotations
 

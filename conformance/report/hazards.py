@@ -1,4 +1,8 @@
-"""The hazards of an exploration: situations that the system allows, and that a search has reached."""
+"""Selects and words the hazards in the result of an exploration, for the terminal, the HTML page, JUnit and SARIF.
+
+A hazard is a harmful situation that the system allows by design, such as more pods than replicas after a failover. It is no
+violation, so the verdict stays `holds`. Every report therefore has to mention the reachable ones separately.
+"""
 
 from __future__ import annotations
 
@@ -10,15 +14,17 @@ from kubeproof.conformance.run.verdict import Result
 
 def hazards_of(result: Result) -> list[ExploredHazard]:
     """Return the hazards that are reachable."""
-    return [each for each in _listed(result) if each.steps is not None]
+    return [hazard for hazard in _listed(result) if hazard.steps is not None]
 
 
 def summary_of(result: Result) -> str:
     """Return how many hazards are reachable, and which. It is empty if the result looks for none."""
-    names = [each.id for each in hazards_of(result)]
-    listed = len(_listed(result))
-    counted = f"{len(names)} of {listed} hazard{'' if listed == 1 else 's'} reachable"
-    return "" if not listed else f"{counted}: {', '.join(names)}" if names else counted
+    total = len(_listed(result))
+    if not total:
+        return ""
+    names = [hazard.id for hazard in hazards_of(result)]
+    summary = f"{len(names)} of {total} hazard{'' if total == 1 else 's'} reachable"
+    return f"{summary}: {', '.join(names)}" if names else summary
 
 
 def story_of_hazard(hazard: ExploredHazard) -> list[str]:

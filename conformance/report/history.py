@@ -1,4 +1,9 @@
-"""A Run as a history of actors: who has sent what to whom, and in which phase each actor was."""
+"""Reads a trace for display, and derives what a space-time diagram needs: message arrows, and the phases of each actor.
+
+A Run, kubeproof's trace file, is a flat list of events. This module pairs each received or dropped message with its send, and
+finds the periods in which an actor was leader, candidate, paused or down. Of a long trace it keeps only the part around the
+violation. `kubeproof show`, `export` and the HTML page all start from this History.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +21,7 @@ FACTS = "raft-facts"
 EVENTS_MAX = 10_000
 """A page or a terminal shows so many events at most: those before the violation, or the first ones."""
 AFTER_VIOLATION = 100
+"""The number of lines after the violation that are kept of a long trace."""
 ROLES = {"StateLeader": "leader", "StateCandidate": "candidate", "StatePreCandidate": "candidate"}
 ROLES |= {"leader": "leader", "candidate": "candidate", "pre_candidate": "candidate"}
 PHRASES = {"leads": "leader", "paused": "paused", "crashed": "down", "down": "down"}
@@ -23,7 +29,7 @@ PHRASES = {"leads": "leader", "paused": "paused", "crashed": "down", "down": "do
 
 
 class Arrow(NamedTuple):
-    """A message: the events in which it is sent and received. If it is lost, `end` is where the network drops it."""
+    """A message, with the indexes of the events that send and receive it. If it is lost, `end` is the event that drops it."""
 
     begin: int
     end: int
@@ -32,7 +38,7 @@ class Arrow(NamedTuple):
 
 
 class Phase(NamedTuple):
-    """A time of an actor, or of all if it is "": from one event until before another. The kind is a role, or partition."""
+    """A period from the event `begin` until before `end`: a role of one actor, or a partition, whose actor is empty."""
 
     actor: str
     kind: str
@@ -43,7 +49,9 @@ class Phase(NamedTuple):
 
 @dataclass
 class History:
-    """The events of a Run from `first` on, counted from 0, with their lines in the file. `is_whole` if none come after them."""
+    """The displayed part of a trace, with the line of each event. `first` events precede it, and none follows if it
+    `is_whole`.
+    """
 
     header: Header
     events: list[Event] = field(default_factory=list)
@@ -60,7 +68,7 @@ class History:
         return sorted(found, key=lambda name: (name == NETWORK, len(name), name))
 
     def state_after(self, event: Event) -> Mapping[str, Any]:
-        """The states of actors that an event shows, by actor."""
+        """Return the states that an event records, by actor."""
         if event.state is None:
             return {}
         return event.state if self.describes_components else {event.actor: event.state}
@@ -95,6 +103,7 @@ def read_facts(path: str, violation: int | None = None) -> History | None:
 
 
 def _history(header: Header, numbered: Iterable[tuple[int, Event]], violation: int | None, *, whole: bool) -> History:
+    """Keep the first EVENTS_MAX events, or slide that window until it has passed the line `violation`."""
     history = History(header)
     events: deque[tuple[int, Event]] = deque()
     count = 0
@@ -107,7 +116,8 @@ def _history(header: Header, numbered: Iterable[tuple[int, Event]], violation: i
         events.append((number, event))
         count += 1
     history.first = count - len(events)
-    history.lines, history.events = [number for number, _ in events], [event for _, event in events]
+    history.lines = [number for number, _ in events]
+    history.events = [event for _, event in events]
     history.arrows = [*_arrows(history)]
     history.phases = sorted(_phases(history), key=lambda phase: phase.begin)
     return history
@@ -117,13 +127,14 @@ def _history(header: Header, numbered: Iterable[tuple[int, Event]], violation: i
 
 
 def _arrows(history: History) -> Iterator[Arrow]:
-    """Connect each receipt with the earliest equal message that is on its way."""
-    under_way: defaultdict[Hashable, deque[int]] = defaultdict(deque)
+    """Connect each receipt or drop with the earliest equal message that is in flight."""
+    in_flight: defaultdict[Hashable, deque[int]] = defaultdict(deque)
     for number, event in enumerate(history.events):
         message = event.message
-        for text in (event.args or {}).get("sends", ()) if history.describes_components else ():
-            to, _, body = text.partition(": ")
-            under_way[to, body].append(number)
+        if history.describes_components:  # Such a step lists what it sends as "receiver: body".
+            for text in (event.args or {}).get("sends", ()):
+                to, _, body = text.partition(": ")
+                in_flight[to, body].append(number)
         if message is None:
             continue
         if history.describes_components:
@@ -131,17 +142,17 @@ def _arrows(history: History) -> Iterator[Arrow]:
         else:
             key = msgspec.json.encode(message, order="deterministic")
         if event.action in ("send", "duplicate"):
-            under_way[key].append(number)
-        elif under_way[key]:
+            in_flight[key].append(number)
+        elif in_flight[key]:
             to = event.actor if event.action == "receive" else str(message.get("to", ""))
-            yield Arrow(under_way[key].popleft(), number, to, event.action == "drop")
+            yield Arrow(in_flight[key].popleft(), number, to, event.action == "drop")
 
 
 # ---- phases
 
 
 def _phases(history: History) -> Iterator[Phase]:
-    """An actor may be in phases of several kinds: a leader may be paused."""
+    """Yield each phase when it ends. The phases of one actor may overlap, as when a leader is paused."""
     open_: dict[tuple[str, str], tuple[str, int]] = {}
     for number, event in enumerate(history.events):
         for actor, now in _now(history, event):
@@ -157,7 +168,7 @@ def _phases(history: History) -> Iterator[Phase]:
 
 
 def _now(history: History, event: Event) -> Iterator[tuple[str, dict[str, str]]]:
-    """The actors whose phases an event shows, with these by kind."""
+    """Yield each actor whose phases an event determines, with the label of each kind of phase that it is now in."""
     if event.action in ("partition", "heal"):
         groups = " | ".join(" ".join(group) for group in (event.args or {}).get("groups", ()))
         yield "", {"partition": groups} if event.action == "partition" else {}
@@ -169,7 +180,10 @@ def _now(history: History, event: Event) -> Iterator[tuple[str, dict[str, str]]]
 
 
 def _phases_of(state: Any) -> dict[str, str]:
+    """Return the phases in an actor's state, which is either the fields of a Raft node or a description in words."""
     if isinstance(state, Mapping):
         kind = ROLES.get(str(state.get("role")))
-        return {kind: f"term {state['term']}" if "term" in state else ""} if kind else {}
+        if not kind:
+            return {}
+        return {kind: f"term {state['term']}" if "term" in state else ""}
     return {PHRASES[phrase]: "" for phrase in str(state).split(", ") if phrase in PHRASES}

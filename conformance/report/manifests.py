@@ -1,4 +1,9 @@
-"""The results of `kubeproof manifests` as text: an incident report for each event, and once what they all share."""
+"""Formats the results of `kubeproof manifests` for the terminal.
+
+Each event, such as a drain, gets its verdict and its incidents: the violation, the steps that lead to it, and the fix. A large
+chart repeats one mistake in many workloads, so similar incidents are merged, and without `--verbose` only the first few are
+printed step by step. Notes, assumptions and patches are shared by the events, and follow once at the end.
+"""
 
 from __future__ import annotations
 
@@ -6,13 +11,12 @@ import re
 import shlex
 from collections.abc import Iterator, Sequence
 
-from kubeproof.conformance.report.results import coloured, printable, title_of
+from kubeproof.conformance.report.results import INDENT, coloured, printable, title_of
 from kubeproof.conformance.run.details.manifests import ManifestsDetails, ManifestViolation, Place, Suggestion
 from kubeproof.conformance.run.properties import checked, unchecked
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed, numbered
 
-INDENT = " " * 10
 REPORTS_MAX = 2
 """Without --verbose, this many incidents of an event are told step by step, each of another property."""
 SUMMARIES_MAX = 10
@@ -23,7 +27,7 @@ REMARKS_MAX = 8
 
 
 def manifests_lines(result: Result, verbose: bool = False, *, is_named: bool = False) -> list[str]:
-    """Return the verdict of an event with its violations. Among several applications, each `is_named`."""
+    """Return the verdict of an event with its violations. With `is_named`, the title also names the application."""
     details = result.details
     if not isinstance(details, ManifestsDetails):  # the input could not be read
         return [f"{coloured(result.verdict)}  {printable(result.subject)}", INDENT + printable(result.message)]
@@ -31,13 +35,15 @@ def manifests_lines(result: Result, verbose: bool = False, *, is_named: bool = F
     held = [name for name, verdict in checked(result).items() if verdict == Verdict.HOLDS]
     violated = [name for name in checked(result) if name not in held]
     title = f"{coloured(result.verdict)}  {printable(title_of(result) if is_named else details.event)}"
-    title += printable(f": {', '.join(violated or held)}") if violated or held else ""
+    if violated or held:
+        title += printable(f": {', '.join(violated or held)}")
     lines = [result.message] if result.verdict is Verdict.UNKNOWN else []
     lines += _incidents(details.violations, verbose)
     lines += [f"accepted: {each.property}: {each.message} ({each.reason})" for each in details.accepted_violations]
     if result.verdict is Verdict.VIOLATED:
         undecided = [name for name in unchecked(result) if name in (details.properties or ())]
-        lines += [f"unknown: {listed(undecided)}: {unchecked(result)[undecided[0]]}"] if undecided else []
+        if undecided:
+            lines.append(f"unknown: {listed(undecided)}: {unchecked(result)[undecided[0]]}")
     return [f"{title}  ({figures})", *[INDENT + printable(line) for line in lines]]
 
 
@@ -79,27 +85,39 @@ def _get_change(suggestion: Suggestion) -> str:
     return f"# merge into the values of the chart\n{suggestion.values}" if suggestion.values else suggestion.patch
 
 
-def _incidents(violations: Sequence[ManifestViolation], verbose: bool) -> Iterator[str]:
-    """Yield the incidents. Violations of one workload with the same steps are one incident."""
+def _group_incidents(violations: Sequence[ManifestViolation], verbose: bool) -> list[list[list[ManifestViolation]]]:
+    """Return groups of similar incidents; with `verbose`, a group for each.
+
+    An incident consists of the violations of one workload that have the same steps.
+    """
     incidents: dict[object, list[ManifestViolation]] = {}
-    for each in violations:
-        workload = next((place.what for place in each.places), None)
-        incidents.setdefault((workload, *[step.sentence for step in each.steps]), []).append(each)
+    for violation in violations:
+        workload = violation.places[0].what if violation.places else None
+        incidents.setdefault((workload, *[step.sentence for step in violation.steps]), []).append(violation)
     groups: dict[object, list[list[ManifestViolation]]] = {}
-    for key, alike in incidents.items():
-        groups.setdefault(key if verbose else _generalize(alike), []).append(alike)
-    told: list[str] = []
-    for number, (alike, *others) in enumerate(groups.values()):
-        first = alike[0]
-        if not verbose and number - len(told) == SUMMARIES_MAX:
-            yield f"{counted(sum(map(len, [*groups.values()][number:])), 'more incident')}: --verbose and --report FILE show all"
+    for key, incident in incidents.items():
+        groups.setdefault(key if verbose else _generalize(incident), []).append(incident)
+    return [*groups.values()]
+
+
+def _incidents(violations: Sequence[ManifestViolation], verbose: bool) -> Iterator[str]:
+    """Yield the first incident of each group, in full or as a summary, and the places of the similar ones."""
+    groups = _group_incidents(violations, verbose)
+    told: list[str] = []  # the property of each incident that was printed in full
+    for number, (incident, *others) in enumerate(groups):
+        first = incident[0]
+        summaries = number - len(told)
+        if not verbose and summaries == SUMMARIES_MAX:
+            yield f"{counted(sum(map(len, groups[number:])), 'more incident')}: --verbose and --report FILE show all"
             return
-        yield from (f"{each.property}: {each.message}" for each in alike)
-        is_told = verbose or (len(told) < REPORTS_MAX and first.property not in told)
-        told += [first.property] * is_told
-        body = [*map(_place, first.places), *_story(first, verbose)] if is_told else [*map(_place, first.places[:1])]
-        body += _advice(alike, is_told)
-        body += [f"replay: kubeproof replay {shlex.quote(first.counterexample)}"] if is_told and first.counterexample else []
+        yield from (f"{violation.property}: {violation.message}" for violation in incident)
+        if verbose or (len(told) < REPORTS_MAX and first.property not in told):
+            told.append(first.property)
+            body = [*map(_place, first.places), *_story(first, verbose), *_advice(incident)]
+            if first.counterexample:
+                body.append(f"replay: kubeproof replay {shlex.quote(first.counterexample)}")
+        else:
+            body = [*map(_place, first.places[:1]), *_advice(incident)[:1]]
         if others:
             places = [_place(other.places[0]) if other.places else str(other.object) for other, *_ in others]
             body += ["likewise:", *[f"  {place}" for place in _truncate(places)]]
@@ -109,11 +127,11 @@ def _incidents(violations: Sequence[ManifestViolation], verbose: bool) -> Iterat
 def _generalize(incident: Sequence[ManifestViolation]) -> frozenset[tuple[str, str]]:
     """Return what an incident says and advises, without the names of its objects and without numbers."""
     found = set()
-    for each in incident:
-        text = "; ".join([each.message, *_advice([each], is_told=False)])
-        for name in filter(None, [each.object, *[place.what for place in each.places]]):
+    for violation in incident:
+        text = "; ".join([violation.message, *_advice([violation])[:1]])
+        for name in filter(None, [violation.object, *[place.what for place in violation.places]]):
             text = re.sub(rf"{re.escape(name)}(?![\w.-])", "", text)
-        found.add((each.property, re.sub(r"\d+( ready)?( pods?)?", "", text)))
+        found.add((violation.property, re.sub(r"\d+( ready)?( pods?)?", "", text)))
     return frozenset(found)
 
 
@@ -124,11 +142,11 @@ def _story(violation: ManifestViolation, verbose: bool) -> list[str]:
     return [*filter(None, [violation.start.sentence]), *steps, *violation.ending]
 
 
-def _advice(violations: Sequence[ManifestViolation], is_told: bool) -> list[str]:
+def _advice(violations: Sequence[ManifestViolation]) -> list[str]:
     texts = [*dict.fromkeys(_with_drawback(each) for violation in violations for each in violation.suggestions or ())]
     if not texts and (reason := violations[0].why_no_suggestion):
         return [f"no fix: {reason}"]
-    return [f"{'or' if number else 'fix'}: {text}" for number, text in enumerate(texts[: None if is_told else 1])]
+    return [f"{'or' if number else 'fix'}: {text}" for number, text in enumerate(texts)]
 
 
 def _with_drawback(suggestion: Suggestion) -> str:

@@ -1,15 +1,19 @@
-"""The result of `kubeproof operator` as text: each group of failures, then what was covered, masked and noted."""
+"""Formats the result of `kubeproof operator` for the terminal.
+
+A campaign runs many tests with one fault each, and one bug fails many of them. So failures are grouped by their effect, and
+each group is explained by its simplest test: the fault, the writes around it, the diff of the states, the operator's log, and
+the command that replays it. What was covered, denied, accepted and masked follows. Long parts are truncated.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
-from kubeproof.conformance.report.results import coloured, lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, coloured, lines_for_people, printable
 from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, FailureGroup
 from kubeproof.conformance.run.verdict import Result, Verdict
 
-INDENT = " " * 10
 WRITES_MAX = 14
 DIFF_MAX = 12
 LOG_MAX = 6
@@ -18,32 +22,38 @@ WIDTH = 200
 
 
 def operator_lines(result: Result) -> list[str]:
-    """The result for people. `--json` and `--report` have everything that is cut here."""
+    """Return the lines of a result. `--json` and `--report` have everything that is truncated here."""
     details = result.details
     if not isinstance(details, CampaignDetails):
         return lines_for_people(result)
     groups = details.groups
-    failed = f", {details.failed:,} failed in {len(groups)} group{'s' * (len(groups) > 1)}" if groups else ""
+    noun = "group" if len(groups) == 1 else "groups"
+    failed = f", {details.failed:,} failed in {len(groups)} {noun}" if groups else ""
     first = f"{coloured(result.verdict)}  {printable(result.subject)}  ({details.tests:,} tests{failed}, {result.seconds:.0f} s)"
     lines = [] if result.verdict is Verdict.VIOLATED else [result.message]
+    if lines and groups:
+        lines.append("")
     for group in groups:
-        lines += [*([""] if lines else []), *_group(group)]
-    lines += [""] if groups else []
+        lines += [*_group(group), ""]
     if result.verdict is not Verdict.HOLDS and details.coverage:
         lines += labelled("covered", [details.covered])
-    lines += labelled("doubts", details.gaps if result.verdict is Verdict.VIOLATED else ())
-    lines += labelled("denied", [each.message for each in details.denied])
-    lines += labelled("accepted", [each.message for each in details.accepted])
+    if result.verdict is Verdict.VIOLATED:  # Otherwise the gaps are the message.
+        lines += labelled("doubts", details.gaps)
+    lines += labelled("denied", [request.message for request in details.denied])
+    lines += labelled("accepted", [effect.message for effect in details.accepted])
     lines += labelled("masked", details.masks)
     lines += labelled("notes", cut(details.notes, ITEMS_MAX))
     return [first, *(f"{INDENT}{printable(line)}".rstrip() for line in lines)]
 
 
 def _group(group: FailureGroup) -> Iterator[str]:
-    yield f"{group.id}{' (not confirmed by a replay)' * (group.verdict != Verdict.VIOLATED)}: {group.effect}"
-    alike = [f"{len(group.faults):,} tests have this effect: {', '.join(group.kinds)}"] if group.faults[1:] else []
+    caveat = "" if group.verdict is Verdict.VIOLATED else " (not confirmed by a replay)"
+    yield f"{group.id}{caveat}: {group.effect}"
+    fault = [group.fault or "none"]
+    if len(group.faults) > 1:
+        fault.append(f"{len(group.faults):,} tests have this effect: {', '.join(group.kinds)}")
     parts = {
-        "fault": [group.fault or "none", *alike],
+        "fault": fault,
         "writes": _narrow(_writes(group.timeline)),
         "diff": _narrow(cut(group.diff, DIFF_MAX)),
         "also": _narrow(group.also),
@@ -67,16 +77,17 @@ def count_tests(names: Sequence[str]) -> str:
 
 
 def _writes(timeline: Sequence[CampaignEvent]) -> list[str]:
-    """What the user, the operator and the faults have done, from the step of the first fault to the first violation."""
-    events = [each for each in timeline if each.kind not in ("log", "stub", "cluster")]
-    fault = next((number for number, each in enumerate(events) if each.kind == "fault"), None)
+    """Return what the user, the operator and the faults did, from the step of the first fault to the first violation."""
+    events = [event for event in timeline if event.kind not in ("log", "stub", "cluster")]
+    fault = next((number for number, event in enumerate(events) if event.kind == "fault"), None)
     if fault is not None:
-        step = max((number for number, each in enumerate(events[:fault]) if each.kind == "step"), default=0)
+        step = max((number for number, event in enumerate(events[:fault]) if event.kind == "step"), default=0)
+        # Of the events between the step and the fault, only the last three are kept.
         ellipsis = CampaignEvent(events[step].step, "", "...")
         events = events[step:] if fault - step <= 4 else [events[step], ellipsis, *events[fault - 3 :]]
-    violation = next((number for number, each in enumerate(events) if each.kind == "violation"), len(events))
+    violation = next((number for number, event in enumerate(events) if event.kind == "violation"), len(events))
     events = events[: violation + 1]
-    texts = [f"{'!' if each.kind in ('fault', 'violation') else ' '} {each.text}" for each in events]
+    texts = [f"{'!' if event.kind in ('fault', 'violation') else ' '} {event.text}" for event in events]
     return texts if len(texts) <= WRITES_MAX else [*texts[: WRITES_MAX - 5], "  ...", *texts[-4:]]
 
 

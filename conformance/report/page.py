@@ -1,4 +1,9 @@
-"""Results as one HTML page, which needs no network and works from a file."""
+"""Writes results as one self-contained HTML page, for `--report` and `kubeproof report`.
+
+Styles, scripts and data are inlined, so the page works as a CI artifact and without a network. Each result becomes a section,
+the failures first, with a diagram of its trace if it has one. Proofs are numerous and short, so they are listed by
+specification at the end. This module prepares the data; the markup is in page.html and the templates that it includes.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +63,7 @@ ORDER = Verdict.VIOLATED, Verdict.INVALID, Verdict.UNKNOWN, Verdict.HOLDS
 
 
 class Section(NamedTuple):
-    """A result with what is shown of it besides its text."""
+    """What the template needs to render one result."""
 
     result: Result
     figures: Mapping[str, object]
@@ -82,7 +87,7 @@ class Section(NamedTuple):
 
 
 class Proofs(NamedTuple):
-    """Specifications by properties: a result where a specification has the property."""
+    """The listed proofs and mutants, by specification and name."""
 
     specs: list[str]
     properties: list[str]
@@ -106,6 +111,7 @@ def _is_listed_proof(result: Result) -> bool:
 
 @cache
 def _template() -> Any:
+    """Return page.html, with the functions that the templates call."""
     environment = Environment(loader=FileSystemLoader(FOLDER), autoescape=True, undefined=StrictUndefined, trim_blocks=True)
     # Templates test the type of details before they read a field: `details is CheckDetails`.
     for type_ in (BugDetails, CampaignDetails, CheckDetails, ComponentDetails, ManifestsDetails, ProofDetails, SolverDetails):
@@ -136,7 +142,7 @@ def _template() -> Any:
 
 
 def section(result: Result) -> Section:
-    """A result with its diagram, if there is a Run or one file of facts."""
+    """Return the section of a result, with a diagram if there is a Run or a single file of Raft facts."""
     details = result.details
     evidence = in_time_order(get_evidence(result), result)
     figures = _select_figures(details)
@@ -147,8 +153,8 @@ def section(result: Result) -> Section:
     format_ = details.format if isinstance(details, CheckDetails) else None
     # Merged files have no common order of lines, and a pipe cannot be read again.
     has_facts = format_ == FACTS and result.subject != "-" and os.path.isfile(result.subject)
-    own = result.subject if has_facts or format_ == "run" else ""
-    path = get_run(result) or own
+    checked_file = result.subject if has_facts or format_ == "run" else ""
+    path = get_run(result) or checked_file
     line = get_line(result)
     causes = [item.line for item in evidence if item.file == path]
     if has_facts and causes:
@@ -179,7 +185,7 @@ def incidents(result: Result) -> list[ManifestViolation]:
 
 
 def hazards(result: Result) -> list[tuple[ExploredHazard, Diagram | None, str]]:
-    """Each reachable hazard with its sequence diagram, or else the data of a space-time diagram that opens at its last step."""
+    """Return each reachable hazard with its sequence diagram, or else the data of a space-time diagram at its last step."""
     found = []
     for hazard in hazards_of(result):
         run = _read(hazard.run, None) if hazard.run else None
@@ -202,9 +208,9 @@ def _read(path: str, line: int | None, *, has_facts: bool = False) -> History | 
 
 
 def data_of(history: History, violation: int | None, causes: Collection[object] = ()) -> Mapping[str, object]:
-    """The data of a diagram, with the names of fields that diagram.js reads. `causes` are the lines of the evidence."""
+    """Return a space-time diagram as the JSON that diagram.js reads. `causes` are the lines of the evidence."""
     actors = history.actors
-    place = {actor: number for number, actor in enumerate(actors)}
+    lane_of = {actor: number for number, actor in enumerate(actors)}
     return {
         "actors": actors,
         "first": history.first,
@@ -214,7 +220,7 @@ def data_of(history: History, violation: int | None, causes: Collection[object] 
         "labelled": history.header.system == FACTS,
         "events": [
             {
-                "actor": place[event.actor],
+                "actor": lane_of[event.actor],
                 "action": event.action,
                 "sentence": history.sentence(event),
                 "line": line,
@@ -225,20 +231,22 @@ def data_of(history: History, violation: int | None, causes: Collection[object] 
             }
             for line, event in zip(history.lines, history.events, strict=True)
         ],
-        "arrows": [(begin, end, place[to or history.events[end].actor], lost) for begin, end, to, lost in history.arrows],
-        "phases": [(place.get(actor, -1), *others) for actor, *others in history.phases],
+        "arrows": [(begin, end, lane_of[to or history.events[end].actor], lost) for begin, end, to, lost in history.arrows],
+        "phases": [(lane_of.get(actor, -1), *others) for actor, *others in history.phases],
     }
 
 
 def figure(value: object) -> str:
-    """A number or a word as people read it."""
+    """Return a number or a word as people read it."""
     if isinstance(value, bool):
         return str(value).lower()
-    return f"{value:,}" if isinstance(value, int) else f"{value:.3g}" if isinstance(value, float) else str(value)
+    if isinstance(value, int):
+        return f"{value:,}"
+    return f"{value:.3g}" if isinstance(value, float) else str(value)
 
 
 def shown(result: Result) -> tuple[str, str]:
-    """A verdict in words, and the one that gives its colour. Mutants have to be violated, and a hazard is a warning."""
+    """Return a verdict in words, and the verdict whose colour it gets. A hazard is a warning, and a violated mutant a success."""
     if result.verdict is Verdict.HOLDS and hazards_of(result):
         return "holds with hazards", "unknown"
     is_expected = isinstance(result.details, MutantDetails) and result.details.expected is result.verdict
@@ -246,17 +254,17 @@ def shown(result: Result) -> tuple[str, str]:
 
 
 def counts(results: Iterable[Result]) -> list[tuple[tuple[str, str], int]]:
-    """How many results have each verdict."""
+    """Return how many results have each label."""
     return sorted(Counter(map(shown, results)).items())
 
 
 def _as_json(value: object) -> str:
-    """JSON inside of a script element, which only `<` could end."""
+    """Return JSON for a script element. `<` is escaped, since only that could end the element."""
     return json.dumps(value, separators=(",", ":"), default=msgspec.to_builtins).replace("<", "\\u003c")
 
 
 class Bar(NamedTuple):
-    """An operation of a client in a row of its process. Places are in percent of the width."""
+    """A client's operation as a bar in the row of its process. `left` and `width` are percentages."""
 
     row: int
     left: float
@@ -267,7 +275,7 @@ class Bar(NamedTuple):
 
 
 def time_axis(result: Result) -> str:
-    """The data of a time axis as JSON; "" without one."""
+    """Return the timeline of an incident as JSON, or "" if the result has none."""
     return "" if (data := time_axis_of(result)) is None else _as_json(data)
 
 
@@ -281,19 +289,19 @@ def bars(result: Result) -> tuple[list[str], list[Bar], int]:
     core = result.details.core
     violation = get_line(result)
     times = sorted({time for operation in core for time in (operation.call, operation.end) if time is not None})
-    place = {time: 100 * number / max(1, len(times)) for number, time in enumerate(times)} | {None: 100.0}
+    position = {time: 100 * number / max(1, len(times)) for number, time in enumerate(times)} | {None: 100.0}
     processes = [*dict.fromkeys(each.process for each in core)]
     found = []
     for each in core:
-        left = place[each.call]
-        right = place[each.end]
+        left = position[each.call]
+        right = position[each.end]
         is_wrong = violation is not None and each.line == violation
         found.append(Bar(processes.index(each.process), left, right - left, each.operation, each.line, is_wrong))
     return processes, found, len(times)
 
 
 def matrix(proofs: Iterable[Result]) -> Proofs:
-    """Proofs and mutants as a table."""
+    """Index proofs and mutants. Their subjects have the form "SPEC NAME"."""
     found = {}
     for result in proofs:
         spec = result.details.spec if isinstance(result.details, SolverDetails) else None
@@ -302,7 +310,7 @@ def matrix(proofs: Iterable[Result]) -> Proofs:
 
 
 def text(result: Result) -> str:
-    """What the terminal shows as a text: a diff, the nodes for a pod, a store's needs, or the times of failovers."""
+    """Return what the page copies from the terminal: a diff, or the table of nodes, needs or failover times."""
     match result.details:
         case TimingDetails():
             return "\n".join(format_failures(result))
@@ -316,7 +324,7 @@ def text(result: Result) -> str:
 
 
 def levels(result: Result) -> list[tuple[int, float]]:
-    """The new states at each distance from the first state, with their share of the greatest number in percent."""
+    """Return the number of new states in each level of a search, also as a percentage of the largest level."""
     if not isinstance(result.details, ExplorationDetails) or not result.details.levels:
         return []
     counts = result.details.levels

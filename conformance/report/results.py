@@ -1,4 +1,9 @@
-"""A result as a few lines of text, for the command line and the library."""
+"""Formats a result of any kind for the terminal, and has the helpers that the formatters of single commands share.
+
+The first line has the verdict, the input and the counts among the details, such as `VIOLATED  raft.log  (10 events, ...)`.
+Indented below are the violated property, its evidence, and the command that reproduces it. The library puts the same text into
+its outcomes. Text from the input is escaped with `printable`, since a log may contain terminal sequences.
+"""
 
 from __future__ import annotations
 
@@ -44,12 +49,14 @@ _SINGULAR = {"entries committed": "entry committed"} | {
     each: each[:-1] for each in ("states", "steps", "events", "tests", "elections", "attempts")
 }
 
-UNCHECKED_MAX, SHOWN_MAX = 30, 5
-"""So many unchecked properties are named, and so many hazards or properties of an audit rule."""
+UNCHECKED_MAX = 30
+"""At most this many unchecked properties are named."""
+SHOWN_MAX = 5
+"""At most this many hazards are printed, and this many properties for an audit rule."""
 
 
 def lines_for_people(result: Result, *, all_violations: bool = False) -> list[str]:
-    """A line with the verdict and, below it, the reason. Of several violations of a property, only the first is shown."""
+    """Return the verdict's line and the explanation. By default, only the first violation of each property is included."""
     details = result.details
     fields = structs.asdict(details)
     amounts = (_amount(name, value) for name, value in fields.items() if type(value) is int and name not in _NO_FIGURES)
@@ -147,18 +154,18 @@ def event_of(result: Result) -> str:
 
 
 def title_of(result: Result) -> str:
-    """Return what tells a result from the others of its command."""
+    """Return a title that distinguishes a result from the others of its command."""
     return ": ".join(filter(None, (result.subject, event_of(result))))
 
 
 def coloured(verdict: Verdict) -> str:
-    """A verdict, eight characters wide, and in colour on a terminal."""
+    """Return a verdict, eight characters wide, and in colour on a terminal."""
     is_coloured = sys.stdout is not None and sys.stdout.isatty() and not os.environ.get("NO_COLOR")
     return COLOURED[verdict] if is_coloured else click.unstyle(COLOURED[verdict])
 
 
 def check_lines(result: Result, *, all_violations: bool = False) -> list[str]:
-    """The result for people, with the properties that were not checked; --json says why."""
+    """Return the lines of a result, with what was assumed and the unchecked properties. `--json` has the reason for each."""
     lines = lines_for_people(result, all_violations=all_violations)
     details = result.details
     if details.not_judged:

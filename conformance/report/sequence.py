@@ -1,4 +1,9 @@
-"""A Run of `explore failover` as a sequence diagram: a lane for each process, bands for Leases and pauses, labelled writes."""
+"""Lays out a counterexample of `kubeproof explore failover` as a sequence diagram, which sequence.html draws.
+
+To understand a failover, one has to see who wrote what while holding the Lease. So each process gets a lane, with coloured
+bands for the periods in which it is leader, paused, active without the Lease, or down. Writes are labelled arrows to the API
+server. Reads, and successful writes that change nothing, are omitted.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +21,7 @@ from kubeproof.impl.apiserver.strategy import Object
 
 API_SERVER = "API server"
 ELECTED = ("controller-manager-", "scheduler-")
-"""How the names of the processes begin that need a Lease."""
+"""The prefixes of the names of the processes that take part in a leader election."""
 LEGEND = {"leader": "holds the Lease", "paused": "paused", "former": "active without the Lease", "down": "down"}
 CAUSES = {"pause": "is paused", "crash": "crashes", "partition": "is cut off, and exits"}
 DETAIL_MAX = 100
@@ -70,6 +75,8 @@ def draw_sequence(history: History) -> Diagram | None:
 
 
 class _Drawing:
+    """Builds the rows and bands step by step. It remembers the objects, to label each write with what it changes."""
+
     def __init__(self) -> None:
         self.rows: list[Row] = []
         self.bands: list[Band] = []
@@ -96,6 +103,7 @@ class _Drawing:
         self._add_delays(fields)
         if takeover := fields.get("takeover"):
             self._add_takeover(takeover)
+        # Every step gets at least one row.
         if len(self.rows) == count:
             self._add(event.actor, "note", sentence)
         self._previous = fields
@@ -136,6 +144,7 @@ class _Drawing:
                 clause = sentences.Clause("mark", sentences.name_of(after), phase.lower())
             self._objects[_identify(after)] = after
         elif request.get("changed") and request["method"] in ("PUT", "PATCH"):
+            # An update that has changed something but left no object has completed a deletion.
             clause = sentences.Clause("remove", f"the last finalizer from {clause.object}")
         code = request.get("code")
         if code is None:
@@ -146,6 +155,7 @@ class _Drawing:
             self._add(request["sender"], "write", _label(clause))
 
     def _add_delays(self, fields: Fields) -> None:
+        """Add the requests that became delayed in this step, and the caches that became stale."""
         known = [(each["method"], each["path"]) for each in self._previous.get("in_flight", ())]
         for request in fields.get("in_flight", ()):
             if (request["method"], request["path"]) not in known and (clause := _word_request(request)):
@@ -169,7 +179,7 @@ def _identify(value: Object) -> str:
 
 
 def _word_request(request: Fields) -> sentences.Clause | None:
-    """Return None for a read."""
+    """Return a write in words, and None for a read."""
     body = json.dumps(request.get("body")).encode()
     return sentences.of_request(Request(request["method"], request["path"].partition("?")[0], body=body))
 

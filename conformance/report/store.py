@@ -1,14 +1,16 @@
-"""The result of `kubeproof conform store` as text: a row for each need, and then the verdict."""
+"""Formats the result of `kubeproof conform store` as a table, for the terminal and the HTML page.
+
+A need is a behaviour of etcd on which Kubernetes relies, such as consistent pagination. Each row has the verdict on one need,
+and what breaks without it. Differences from etcd that do not harm Kubernetes follow in a second table.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, lines_for_people, printable
 from kubeproof.conformance.run.details.store import StoreDetails, StoreNeed
 from kubeproof.conformance.run.verdict import Result, Verdict
-
-INDENT = " " * 10
 
 
 def store_lines(result: Result) -> list[str]:

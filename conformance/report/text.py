@@ -1,4 +1,8 @@
-"""A Run as text: a line for each event, with the fields of the actor's state that it has changed."""
+"""Prints a trace for `kubeproof show`, one event a line.
+
+The events of a Run repeat the whole state of their actor, which makes the file hard to read. Here only the fields that have
+changed since that actor's previous event are printed. An event that has a description in words is printed as that.
+"""
 
 from __future__ import annotations
 
@@ -11,30 +15,30 @@ from kubeproof.conformance.report.history import History
 
 
 def lines_of(history: History) -> Iterator[str]:
-    """Yield the header, and a line for each event: its line in the file, time, actor, action, and what it shows."""
+    """Yield the header, and for each event its line number, time, actor, action, arguments and changes."""
     yield f"{history.header.system}: {history.header.source}"
     if history.first:
         yield f"({history.first:,} events before)"
-    known: dict[str, Any] = {}
+    last_states: dict[str, Any] = {}
     width = max(map(len, history.actors), default=0)
     for line, event in zip(history.lines, history.events, strict=True):
         time = "" if event.time_ms is None else f"{event.time_ms} ms"
         if sentence := history.sentence(event):
             yield f"{line:>6}  {f'{time:>9}  ' if time else ''}{event.action:<10}  {sentence}"
             continue
-        shown = [_compact(part) for part in (event.args, event.message) if part]
+        parts = [_compact(part) for part in (event.args, event.message) if part]
         for actor, state in history.state_after(event).items():
-            change = _change(known.get(actor), state)
-            known[actor] = state
+            change = _change(last_states.get(actor), state)
+            last_states[actor] = state
             if change:
-                shown.append(f"{'' if actor == event.actor else f'{actor}: '}-> {change}")
-        yield f"{line:>6}  {time:>9}  {event.actor:<{width}}  {event.action:<18}  {'  '.join(shown)}".rstrip()
+                parts.append(f"{'' if actor == event.actor else f'{actor}: '}-> {change}")
+        yield f"{line:>6}  {time:>9}  {event.actor:<{width}}  {event.action:<18}  {'  '.join(parts)}".rstrip()
     if not history.is_whole:
         yield f"(the Run continues after line {history.lines[-1]}: --line N shows the part before line N)"
 
 
 def _change(before: Any, state: Any) -> str:
-    """The fields that have changed, or a description in words if it is another one."""
+    """Return the fields that have changed. A state that is described in words is returned whole if it differs."""
     if not isinstance(state, Mapping):
         return "" if state == before else str(state)
     old = before if isinstance(before, Mapping) else {}

@@ -1,4 +1,9 @@
-"""The incident in the logs of a control plane: sentences for the terminal, and the data that time_axis.js draws."""
+"""Presents the timeline of an incident for `kubeproof report`: as sentences in the terminal, and as data for time_axis.js.
+
+The checker of a control plane's logs puts that timeline into its result: a lane for each component, with bands for periods such
+as a leadership, and marks for events such as a crash. This module adds a mark for each violation, and reads the cited log lines
+again, so that a click on the page can show the original text.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,7 @@ _TIMES = [re.compile(rb'"%s\\*":\s*\\*"(\d{4}-[^"\\]+)' % name) for name in (b"s
 
 
 def incident_lines(result: Result, *, all_violations: bool = False) -> list[str]:
-    """The result, and below it what has happened."""
+    """Return the lines of a result, and below them the main events of the incident with their times."""
     incident = _incident(result)
     lines = check_lines(result, all_violations=all_violations)
     if incident is None or not incident.sentences:
@@ -112,7 +117,7 @@ def _marks(violations: Sequence[PropertyViolation], marked: set[tuple[str, int]]
 
 
 def _time_in(text: bytes) -> float | None:
-    """None for a line without a time, and for one with many records."""
+    """Return the time of a log line, or None if it has no time or several records."""
     times: list[bytes] = next(filter(None, (pattern.findall(text) for pattern in _TIMES)), [])
     with suppress(ValueError, OverflowError):
         if len(times) == 1 and (time := datetime.fromisoformat(times[0].decode())).tzinfo:
@@ -125,21 +130,24 @@ def _texts(path: str, wanted: set[int]) -> dict[int, str]:
 
 
 def _read(path: str, wanted: set[int]) -> Iterator[tuple[int, bytes]]:
-    """Standard input and pipes cannot be read again, nor can a line that is a whole export."""
-    with suppress(InvalidInput):
-        yield from _lines(read_blocks(path) if path != "-" and os.path.isfile(path) else (), wanted)
+    """Yield the wanted lines of a file. Standard input and pipes cannot be read again, nor can a line that is a whole export."""
+    if path != "-" and os.path.isfile(path):
+        with suppress(InvalidInput):
+            yield from _lines(read_blocks(path), wanted)
 
 
 def _lines(blocks: Iterable[bytes], wanted: set[int]) -> Iterator[tuple[int, bytes]]:
-    """An indented object comes with the lines up to its end."""
+    """Yield the wanted lines with their numbers. A line that opens an indented JSON object comes with the rest of it."""
     first = 1
     last = max(wanted)
     for block in blocks:
         lines = block.removesuffix(b"\n").split(b"\n")
         for number in wanted.intersection(range(first, first + len(lines))):
             line, *following = lines[number - first : number - first + LONGEST_TEXT]
-            end = line.replace(b"{", b"}").rstrip()
-            count = next((at for at, each in enumerate(following, 1) if each.startswith(end)), 0) if end.strip() == b"}" else 0
+            count = 0
+            closing = line.replace(b"{", b"}").rstrip()  # The closing brace has the indentation of the opening one.
+            if closing.strip() == b"}":
+                count = next((at for at, later in enumerate(following, 1) if later.startswith(closing)), 0)
             yield number, b"\n".join([line, *following[:count]])
         if (first := first + len(lines)) > last:
             return

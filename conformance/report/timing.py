@@ -1,15 +1,19 @@
-"""The result of `kubeproof failover-time` as text: the verdict, and a row for each kind of failure."""
+"""Formats the result of `kubeproof failover-time`, for the terminal and the HTML page.
+
+The table has a row for each way in which a leader can fail, such as a crash or a partition. It says how long there is no leader
+afterwards, and whether two can be active at the same time. systems/election/failover_time.py computes these times.
+"""
 
 from __future__ import annotations
 
-from kubeproof.conformance.report.results import lines_for_people
+from kubeproof.conformance.report.results import INDENT, lines_for_people
 from kubeproof.conformance.run.details.timing import TimingDetails
 from kubeproof.conformance.run.verdict import Result
 
 
 def format_timing(result: Result) -> list[str]:
     """Return the result for people."""
-    return [*lines_for_people(result), *[f"          {line}" for line in format_failures(result)]]
+    return [*lines_for_people(result), *[INDENT + line for line in format_failures(result)]]
 
 
 def format_failures(result: Result) -> list[str]:
