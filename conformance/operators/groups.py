@@ -1,4 +1,9 @@
-"""Explains a group of failed tests by its simplest one: what happened, what differs, and what the operator has logged."""
+"""Turns the failed tests of an operator campaign into explanations for the report.
+
+One bug usually fails dozens of tests. The ledger has already grouped those with the same effect, and `by_cause` clusters the
+groups that probably share a root cause. `explained` then presents a group by its simplest test: the fault in words, a timeline
+of the writes around it, a diff against the fault-free state, and an excerpt of the operator's log. result.py calls both.
+"""
 
 from __future__ import annotations
 
@@ -20,22 +25,23 @@ from kubeproof.conformance.systems.kubernetes.objects.confidential import DATA, 
 from kubeproof.conformance.systems.kubernetes.objects.sentences import listed, of_change, sentence
 
 EVENTS_MAX = 400
-"""A hot loop has thousands."""
+"""The most events that are shown of a test. A hot loop has thousands."""
 LOG_LINES = 12
 DIFF_LINES_MAX = 200
 
 
 def by_cause(groups: Iterable[Sequence[Entry]]) -> list[list[Sequence[Entry]]]:
-    """Put together the effects that probably have one cause, each time with that of the simplest fault first."""
-    found: list[list[Sequence[Entry]]] = []
+    """Cluster the groups that probably have the same cause. In each cluster, that with the simplest fault comes first."""
+    clusters: list[list[Sequence[Entry]]] = []
     for members in groups:
-        alike = [each for each in found if any(_are_related(simplest(members), simplest(other)) for other in each)]
-        found = [each for each in found if each not in alike[1:]]
-        if alike:
-            alike[0] += [*(other for each in alike[1:] for other in each), members]
+        related = [cluster for cluster in clusters if any(_are_related(simplest(members), simplest(other)) for other in cluster)]
+        # This group connects all related clusters, so they are merged into the first.
+        clusters = [cluster for cluster in clusters if cluster not in related[1:]]
+        if related:
+            related[0] += [*(other for cluster in related[1:] for other in cluster), members]
         else:
-            found.append([members])
-    return found
+            clusters.append([members])
+    return clusters
 
 
 def _are_related(one: Entry, other: Entry) -> bool:
@@ -46,38 +52,44 @@ def _are_related(one: Entry, other: Entry) -> bool:
     second = other.failure.findings[0]
     if first.property == second.property and (first.signature <= second.signature or second.signature <= first.signature):
         return True
-    sorts = [[*map(_sort_of, each.case.faults)] for each in (one, other)]
+    sorts = [[*map(_sort_of, entry.case.faults)] for entry in (one, other)]
     return bool(sorts[0]) and all(sorts[0]) and sorts[0] == sorts[1]
 
 
 def _sort_of(fault: Fault) -> tuple[str, ...]:
-    """The kind of a fault and what it hits; nothing if it hits the whole operator."""
+    """Return the kind of a fault and what it hits, or () if it hits the whole operator."""
     if fault.point:
         return fault.kind, fault.point.verb, fault.point.resource
     return (fault.kind, fault.resource) if fault.resource else ()
 
 
 def explained(members: Sequence[Entry], replay: str) -> FailureGroup:
-    """The tests with one effect, as results have them."""
+    """Explain the tests that have one effect. `replay` is the command that repeats the simplest of them."""
     first = simplest(members)
     assert first.failure
     record, _, (finding, *others) = first.failure
-    differences = next((each.differences for each in (finding, *others) if each.differences), ())
-    events = [each for each in timeline(record) if finding.step is None or each.step <= finding.step or not finding.differences]
-    start = next((number for number, each in enumerate(events) if each.kind == "fault"), 0)
-    log = [each.text for each in events[start:] if each.kind == "log"] or [each.text for each in events if each.kind == "log"]
+    differences = next((candidate.differences for candidate in (finding, *others) if candidate.differences), ())
+    events = [*timeline(record)]
+    if finding.step is not None and finding.differences:  # What follows a wrong state does not explain it.
+        events = [event for event in events if event.step <= finding.step]
+    start = next((number for number, event in enumerate(events) if event.kind == "fault"), 0)
+    log = [event.text for event in events[start:] if event.kind == "log"]
+    if not log:
+        log = [event.text for event in events if event.kind == "log"]
     return FailureGroup(
         id=finding.id,
         verdict=Verdict.VIOLATED if first.status is Status.CONFIRMED else Verdict.UNKNOWN,
         property=finding.property,
         effect=finding.effect,
         step=finding.step,
-        fault=", then ".join(describe(each, record.kinds, record.title) for each in first.case.faults) or None,
-        faults=[str(each.case) for each in (first, *(each for each in members if each is not first))],
-        kinds=[*dict.fromkeys(each.case.kinds for each in members)],
-        writes=[each.text for each in _around_fault([each for each in events if each.kind not in ("log", "stub", "cluster")])],
+        fault=", then ".join(describe(fault, record.kinds, record.title) for fault in first.case.faults) or None,
+        faults=[str(entry.case) for entry in (first, *(member for member in members if member is not first))],
+        kinds=[*dict.fromkeys(member.case.kinds for member in members)],
+        writes=[
+            event.text for event in _around_fault([event for event in events if event.kind not in ("log", "stub", "cluster")])
+        ],
         diff=[*diff(differences)][:DIFF_LINES_MAX],
-        also=[each.effect for each in others],
+        also=[other.effect for other in others],
         denied=sorted({*map(request_of, record.denied)}),
         log=log if len(log) <= LOG_LINES else [*log[: LOG_LINES // 2], "...", *log[-LOG_LINES // 2 :]],
         timeline=[*_around_fault(events)],
@@ -86,39 +98,41 @@ def explained(members: Sequence[Entry], replay: str) -> FailureGroup:
 
 
 def simplest(members: Sequence[Entry]) -> Entry:
-    """The first test of a group whose failure has recurred, or else the first."""
-    return next((each for each in members if each.status is Status.CONFIRMED), members[0])
+    """Return the first test of a group whose failure has recurred, or else its first test."""
+    return next((member for member in members if member.status is Status.CONFIRMED), members[0])
 
 
 def timeline(record: Record) -> Iterator[CampaignEvent]:
-    """All writes, steps, faults and lines of the log, in their order. The writes of the user are the steps."""
-    entries = ((each.position, 0, CampaignEvent(each.step, each.kind, shortened(each.text))) for each in record.timeline)
-    writes = ((position, 1, describe_write(each, record)) for position, each in enumerate(record.writes) if each.actor != USER)
-    return (event for _, _, event in merge(entries, writes, key=lambda each: each[:2]))
+    """Return all writes, steps, faults and log lines in order. The user's writes appear only as steps."""
+    entries = ((entry.position, 0, CampaignEvent(entry.step, entry.kind, shortened(entry.text))) for entry in record.timeline)
+    writes = ((position, 1, describe_write(write, record)) for position, write in enumerate(record.writes) if write.actor != USER)
+    return (event for _, _, event in merge(entries, writes, key=lambda item: item[:2]))
 
 
 def diff(differences: Iterable[Difference]) -> Iterator[str]:
-    """The differences as the lines of a diff: `-` is what fault-free runs have, `+` what the test has."""
-    for name, of_object in groupby(differences, lambda each: each.object):
-        for number, each in enumerate(of_object):
-            if not each.path:
-                expected = int(each.expected or 0)
-                got = int(each.got or 0)
+    """Yield the lines of a diff, with `-` for the fault-free runs and `+` for the test."""
+    for name, of_object in groupby(differences, lambda difference: difference.object):
+        for number, difference in enumerate(of_object):
+            if not difference.path:
+                expected = int(difference.expected or 0)
+                got = int(difference.got or 0)
                 yield f"{'+' if got > expected else '-'} {name}" + (f" ({got}, not {expected})" if max(got, expected) > 1 else "")
                 continue
             if not number:
                 yield f"  {name}"
-            old, new = (value_of(each, value) for value in (each.expected, each.got))
-            if each.original:
-                yield f"-   {shown(each.path)}: <agrees with {each.original}>"
-                yield f"+   {shown(each.path)}: <another value>"
+            old, new = (value_of(difference, value) for value in (difference.expected, difference.got))
+            if difference.original:
+                yield f"-   {shown(difference.path)}: <agrees with {difference.original}>"
+                yield f"+   {shown(difference.path)}: <another value>"
             elif "\n" in old and "\n" in new:
-                yield f"    {shown(each.path)}:"
+                yield f"    {shown(difference.path)}:"
                 lines = [*difflib.unified_diff(old.splitlines(), new.splitlines(), lineterm="", n=1)][2:]
                 yield from (f"{line[0]}     {shortened(line[1:])}" for line in lines if not line.startswith("@@"))
             else:
-                sides = (("-", old, each.expected), ("+", new, each.got))
-                yield from (f"{sign}   {shown(each.path)}: {shortened(text)}" for sign, text, value in sides if value is not None)
+                sides = (("-", old, difference.expected), ("+", new, difference.got))
+                yield from (
+                    f"{sign}   {shown(difference.path)}: {shortened(text)}" for sign, text, value in sides if value is not None
+                )
 
 
 def describe_write(write: RecordedWrite, record: Record) -> CampaignEvent:
@@ -128,8 +142,9 @@ def describe_write(write: RecordedWrite, record: Record) -> CampaignEvent:
     change = of_change(write.old and concealer.conceal(write.old), write.new and concealer.conceal(write.new))
     if write.old and not write.new and write.verb in ("update", "patch"):
         finalizers = write.old["metadata"].get("finalizers") or ()
-        what = f"the finalizer{'s' * (len(finalizers) > 1)} {listed(finalizers)} from {change.object}, which is then deleted"
-        change = change._replace(object=what) if finalizers else change
+        if finalizers:
+            noun = "finalizers" if len(finalizers) > 1 else "finalizer"
+            change = change._replace(object=f"the {noun} {listed(finalizers)} from {change.object}, which is then deleted")
     change = change._replace(detail="" if write.key.resource == "secrets" else " ".join(change.detail.split()))
     if write.actor != OPERATOR:
         return CampaignEvent(write.step, "cluster", sentence(write.actor, [change]))
@@ -138,10 +153,10 @@ def describe_write(write: RecordedWrite, record: Record) -> CampaignEvent:
 
 
 def _around_fault(events: Sequence[CampaignEvent]) -> Sequence[CampaignEvent]:
-    """At most EVENTS_MAX events: those around the first fault, and the last ones."""
+    """Keep at most EVENTS_MAX events: those around the first fault, and the last ones."""
     if len(events) <= EVENTS_MAX:
         return events
-    fault = next((number for number, each in enumerate(events) if each.kind == "fault"), 0)
+    fault = next((number for number, event in enumerate(events) if event.kind == "fault"), 0)
     start = min(max(0, fault - EVENTS_MAX // 4), len(events) - EVENTS_MAX)
     end = start + EVENTS_MAX * 3 // 4
     rest = len(events) - EVENTS_MAX // 4

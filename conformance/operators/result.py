@@ -1,4 +1,11 @@
-"""Tests an operator with a plan, and makes one result of the campaign. It says exactly what was covered."""
+"""The entry point of `kubeproof operator`: runs the campaign of a plan and summarizes it in one `Result`.
+
+The verdict is `violated` if a failure has recurred in a replay. Otherwise it is `unknown` if the campaign has a *gap*, such as
+an interruption, a fault that never triggered, or an operator that never became ready. Only then is it `holds`. Testing is not a
+proof, so the result also states exactly what was covered, masked and accepted.
+
+`kubeproof conform` shares `run_campaign`.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +64,7 @@ def check_operator(file: str, command: Sequence[str], options: Options, limits: 
 
 def run_campaign(campaign: Campaign, kind: str) -> Result:
     """Run a campaign, and return its result without the verdicts of the single properties. Raises InvalidInput."""
-    begun = time.perf_counter()
+    started = time.perf_counter()
     options = campaign.options
     if options.out is not None:
         try:
@@ -79,7 +86,12 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
     groups.sort(key=lambda group: group.verdict is not Verdict.VIOLATED)
     violated = [group for group in groups if group.verdict is Verdict.VIOLATED]
     gaps = [*_gaps(campaign, interruption, len(groups) - len(violated))]
-    verdict = Verdict.VIOLATED if violated else Verdict.UNKNOWN if gaps else Verdict.HOLDS
+    if violated:
+        verdict = Verdict.VIOLATED
+    elif gaps:
+        verdict = Verdict.UNKNOWN
+    else:
+        verdict = Verdict.HOLDS
     covered = _covered(campaign)
     if violated:
         message = _caused(violated[0]) + (f" (and {counted(len(violated) - 1, 'more group')})" if violated[1:] else "")
@@ -92,8 +104,8 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         groups=groups,
         covered=covered,
         gaps=gaps,
-        coverage=dict(Counter(each.case.kinds for each in entries if each.case.faults)),
-        not_reached=[str(each.case) for each in campaign.ledger.having(Status.NOT_REACHED)],
+        coverage=dict(Counter(entry.case.kinds for entry in entries if entry.case.faults)),
+        not_reached=[str(entry.case) for entry in campaign.ledger.having(Status.NOT_REACHED)],
         accepted=_accepted(entries),
         denied=_denied(campaign),
         masks=campaign.reference.masks(),
@@ -103,7 +115,7 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         violations=[_violation(campaign, group) for group in violated],
     )
     first = violated[0].property if violated else None
-    return Result(campaign.plan.file, kind, verdict, first, message, time.perf_counter() - begun, details)
+    return Result(campaign.plan.file, kind, verdict, first, message, time.perf_counter() - started, details)
 
 
 def _group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
@@ -112,7 +124,7 @@ def _group(campaign: Campaign, members: Sequence[Entry]) -> FailureGroup:
     group = explained(members, shlex.join(campaign.replay_words(first.case)))
     if campaign.options.out is not None and first.failure:
         group.file = str(Path(campaign.options.out, f"{group.id}.txt"))
-        events = (f"step {each.step}  {each.kind:<8}  {each.text}" for each in timeline(first.failure.record))
+        events = (f"step {event.step}  {event.kind:<8}  {event.text}" for event in timeline(first.failure.record))
         with replacing(group.file) as file:
             file.write(escape("\n".join([_caused(group), group.replay, "", *events, ""])).encode(errors="replace"))
     return group
@@ -123,22 +135,22 @@ def _caused(group: FailureGroup) -> str:
 
 
 def _violation(campaign: Campaign, group: FailureGroup) -> PlanViolation:
-    """A group at the line of the plan that CI systems mark: its invariant, or its step."""
+    """Return a group as a violation at the plan's line that CI systems should mark: that of its invariant or its step."""
     plan = campaign.plan
-    lines = [each.line for each in plan.invariants if each.name == group.property]
+    lines = [invariant.line for invariant in plan.invariants if invariant.name == group.property]
     related = [f"related: {_caused(other)} [{other.id}]" for other in group.related or ()]
-    story = [*group.diff[:DIFF_LINES], f"replay: {group.replay}", *related]
+    explanation = [*group.diff[:DIFF_LINES], f"replay: {group.replay}", *related]
     return PlanViolation(
         property=group.property,
         message=f"{_caused(group)} [{group.id}]",
         file=plan.file,
         line=lines[0] if lines else plan.lines[max(1, group.step or 0) - 1],
-        evidence=[ExplanationLine(None, text) for text in story],
+        evidence=[ExplanationLine(None, text) for text in explanation],
     )
 
 
 def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Iterator[str]:
-    """The reasons for which the result cannot be `holds`."""
+    """Yield the reasons for which the result cannot be `holds`."""
     ledger = campaign.ledger
     if interruption:
         done = f"after {len(ledger.having(*DECIDED)):,} of {counted(len(ledger.entries), 'test')}; --resume continues"
@@ -151,12 +163,14 @@ def _gaps(campaign: Campaign, interruption: str | None, unconfirmed: int) -> Ite
     if unconfirmed:
         reason = "without being replayed" if interruption else f"and passed {REPLAYS} replays"
         yield f"{counted(unconfirmed, 'group')} of tests failed {reason}"
-    if missed := [each for each in ledger.having(Status.NOT_REACHED) if not _is_repetition(each.case, campaign)]:
+    if missed := [entry for entry in ledger.having(Status.NOT_REACHED) if not _is_repetition(entry.case, campaign)]:
         yield f"the faults of {counted(len(missed), 'test')} never reached their points, such as `{missed[0].case}`"
+    if not campaign.applicable:
+        return
     tested = {fault.point for case in campaign.applicable for fault in case.faults if fault.point and fault.kind in AT_WRITES}
-    for record in campaign.samples if campaign.applicable else ():
+    for record in campaign.samples:
         points = [write.point for write in record.writes if write.point and not write.point.resource.endswith("/status")]
-        if untested := [point for point in points if not any(_is_alike(point, each) for each in tested)]:
+        if untested := [point for point in points if not any(_is_alike(point, other) for other in tested)]:
             is_late = record.longest_silence_s > campaign.patience_s
             advice = f"follows a slow timer: use --patience {2 * record.longest_silence_s:.0f}"
             yield f"no fault was tried at `{untested[0]}`, which {advice if is_late else 'occurs only in some runs'}"
@@ -182,33 +196,37 @@ def _is_alike(point: Point, tested: Point) -> bool:
 
 
 def _covered(campaign: Campaign) -> str:
-    cases = [each.case for each in campaign.ledger.having(*DECIDED)]
+    cases = [entry.case for entry in campaign.ledger.having(*DECIDED)]
     singles = {case.faults[0] for case in cases if len(case.faults) == 1}
     by_noun: dict[str, set[object]] = {
-        "write": {each.point for each in singles if each.kind in AT_WRITES},
-        "request": {each.point for each in singles if each.kind in AT_REQUESTS},
-        "step": {each.step for each in singles if not each.point},
+        "write": {fault.point for fault in singles if fault.kind in AT_WRITES},
+        "request": {fault.point for fault in singles if fault.kind in AT_REQUESTS},
+        "step": {fault.step for fault in singles if not fault.point},
     }
-    places = listed(counted(len(each), noun) for noun, each in by_noun.items() if each)
+    places = listed(counted(len(targets), noun) for noun, targets in by_noun.items() if targets)
     pairs = len({case.faults for case in cases if len(case.faults) > 1})
     orders = counted(len({case.order for case in cases if case.faults or not singles}), "order")
-    selected = sum(bool(case.faults) for case in campaign.ledger.entries)
-    parts = [f"{counted(sum(bool(case.faults) for case in cases), 'test')} with faults"] if singles else []
-    parts += [f"{sum(not case.faults for case in cases)} without"] if singles else []
-    parts += [f"{len(campaign.applicable) - selected:,} not selected"] if selected < len(campaign.applicable) else []
+    selected = len([case for case in campaign.ledger.entries if case.faults])
+    parts = []
+    if singles:
+        with_faults = len([case for case in cases if case.faults])
+        parts.append(f"{counted(with_faults, 'test')} with faults")
+        parts.append(f"{len(cases) - with_faults} without")
+    if selected < len(campaign.applicable):
+        parts.append(f"{len(campaign.applicable) - selected:,} not selected")
     if campaign.unsampled:
         parts.append(f"{campaign.unsampled:,} not sampled")
-    return (
-        (f"{counted(len(singles), 'single fault')} at {places}" if singles else "the steps without a fault")
-        + (f" and {counted(pairs, 'pair')} of faults, the closest first" if pairs else "")
-        + f", in {orders} of the built-in controllers"
-        + (f" ({', '.join(parts)})" if parts else "")
-        + f"; not every interleaving, and no timer slower than {campaign.patience_s:g} s"
-    )
+    text = f"{counted(len(singles), 'single fault')} at {places}" if singles else "the steps without a fault"
+    if pairs:
+        text += f" and {counted(pairs, 'pair')} of faults, the closest first"
+    text += f", in {orders} of the built-in controllers"
+    if parts:
+        text += f" ({', '.join(parts)})"
+    return f"{text}; not every interleaving, and no timer slower than {campaign.patience_s:g} s"
 
 
 def _accepted(entries: Sequence[Entry]) -> list[AcceptedEffect]:
-    found = [pair for each in entries if each.passed for pair in each.passed.accepted]
+    found = [pair for entry in entries if entry.passed for pair in entry.passed.accepted]
     effects = dict(reversed(found))
     return [
         AcceptedEffect(id_, effects[id_], count, f"{id_}: {effects[id_]} ({counted(count, 'test')})")
@@ -217,45 +235,54 @@ def _accepted(entries: Sequence[Entry]) -> list[AcceptedEffect]:
 
 
 def _denied(campaign: Campaign) -> list[DeniedRequest]:
-    """Each denied request, with the simplest test in which the operator has sent it."""
+    """Return each denied request, with the simplest test in which the operator has sent it."""
     found: dict[tuple[str, str], DeniedRequest] = {}
     for entry in campaign.ledger.entries.values():
-        own = entry.failure.record.denied if entry.failure else entry.passed.denied if entry.passed else ()
-        for each in sorted(own if entry.case.faults else campaign.reference.denied):
-            request = request_of(each)
+        if not entry.case.faults:
+            denials = sorted(campaign.reference.denied)
+        elif entry.failure:
+            denials = sorted(entry.failure.record.denied)
+        elif entry.passed:
+            denials = sorted(entry.passed.denied)
+        else:
+            continue
+        for denial in denials:
+            request = request_of(denial)
             fault = str(entry.case) if entry.case.faults else None
-            message = request + (f" in {each.namespace}" if each.namespace else "")
-            message += f", only after a fault, such as `{fault}`" if fault else ""
-            denied = DeniedRequest(each.verb, each.group, each.resource, each.namespace, fault, message)
-            found.setdefault((request, each.namespace), denied)
+            message = request + (f" in {denial.namespace}" if denial.namespace else "")
+            if fault:
+                message += f", only after a fault, such as `{fault}`"
+            denied = DeniedRequest(denial.verb, denial.group, denial.resource, denial.namespace, fault, message)
+            found.setdefault((request, denial.namespace), denied)
     return [*found.values()]
 
 
 def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
-    passes = [each.passed for each in campaign.ledger.entries.values() if each.passed]
-    for note, count in sorted(Counter(note for each in passes for note in each.notes).items()):
+    """Yield remarks that do not affect the verdict, such as faults that did not apply and harmless differences."""
+    passes = [entry.passed for entry in campaign.ledger.entries.values() if entry.passed]
+    for note, count in sorted(Counter(note for passed in passes for note in passed.notes).items()):
         yield f"{note} ({counted(count, 'test')})"
     if campaign.unsampled:
         unsampled = counted(campaign.unsampled, "test")
         yield f"`fail-read`, `next-step`, `touch` and batches are sampled, repetitions last: `--only .` runs {unsampled} more"
-    if missed := [each.case for each in campaign.ledger.having(Status.NOT_REACHED) if _is_repetition(each.case, campaign)]:
+    if missed := [entry.case for entry in campaign.ledger.having(Status.NOT_REACHED) if _is_repetition(entry.case, campaign)]:
         yield f"repeated requests did not occur again in {counted(len(missed), 'test')}, such as `{missed[0]}`"
     samples = campaign.samples
     for order in ORDERS:
         runs = [record for record in samples if record.test.order == order and record.ending.reason == "completed"]
         writes = [Counter(write.point[:3] for write in record.writes if write.point) for record in runs]
-        if sporadic := [
-            point
-            for point in dict.fromkeys(point for each in writes for point in each)
-            if len({each[point] for each in writes}) > 1
-        ]:
+        points = dict.fromkeys(point for counts in writes for point in counts)
+        sporadic = [point for point in points if len({counts[point] for counts in writes}) > 1]
+        if sporadic:
             step, verb, resource = sporadic[0]
             yield f"writes that only some fault-free runs have got no faults, such as one {verb} of {resource} in step {step}"
             break
-    failed = [each.failure.record for each in campaign.ledger.having(Status.CONFIRMED) if each.failure and not each.case.faults]
+    failed = [
+        entry.failure.record for entry in campaign.ledger.having(Status.CONFIRMED) if entry.failure and not entry.case.faults
+    ]
     if failed and not campaign.reference.expected:
         yield "what fails without a fault is not counted again in the tests with faults"
-    elif failed and not campaign.stopped_by and not any(each.denied for each in failed):
+    elif failed and not campaign.stopped_by and not any(record.denied for record in failed):
         yield "the plan has failed without a fault, but not in the first runs, which wait longer between its steps"
     if samples and not any(record.elects_leader for record in samples):
         yield f"`pause` and `freeze` do not apply: {campaign.operator.title} elects no leader"
@@ -271,7 +298,7 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
     ):
         yield f"{campaign.operator.title} listens on {listed(addresses)}, which other machines can reach: bind it to 127.0.0.1"
     if is_complete and not (campaign.options.only or campaign.options.replay):
-        unused = campaign.plan.accepted - {id_ for each in passes for id_, _ in each.accepted}
+        unused = campaign.plan.accepted - {id_ for passed in passes for id_, _ in passed.accepted}
         unused -= {doubt.id for doubt in campaign.list_doubts()}
         yield from (f"no test has had the effect {id_}, which the plan accepts" for id_ in sorted(unused))
     if campaign.resumed:
@@ -279,8 +306,8 @@ def _notes(campaign: Campaign, *, is_complete: bool) -> Iterator[str]:
 
 
 def _properties(campaign: Campaign, verdict: Verdict, message: str) -> Details:
-    names = [*PROPERTIES, *(each.name for each in campaign.plan.invariants), *sorted(campaign.checked_rules)]
-    failures = [each.failure for each in campaign.ledger.having(Status.CONFIRMED) if each.failure]
+    names = [*PROPERTIES, *(invariant.name for invariant in campaign.plan.invariants), *sorted(campaign.checked_rules)]
+    failures = [entry.failure for entry in campaign.ledger.having(Status.CONFIRMED) if entry.failure]
     violated = [finding.property for failure in failures for finding in failure.findings]
     reason = f"{ENDED_EARLY}: a test stops at its first violation" if violated else message
     lacking = {} if verdict is Verdict.HOLDS else dict.fromkeys(names, reason)

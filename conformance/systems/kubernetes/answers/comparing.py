@@ -1,4 +1,9 @@
-"""What the checkers of all recorded responses have in common."""
+"""Base classes for the checkers that compare a recording of a real Kubernetes component with the reference.
+
+The checkers of the API server, the scheduler and the controllers each have one property: that both sides agree. `Mismatch`
+reports a difference as "line N: WHERE: expected X, got Y", where X is the reference's value. `ComparingChecker` lets the
+property hold only if something was actually compared, so that an empty recording cannot pass.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,7 @@ class Agreement(NamedTuple):
 
 
 class Mismatch(Rejected):
-    """A recorded value that differs from that of the reference. `where` leads people to it, and `place` does so in JSON."""
+    """A recorded value that differs from the reference's. `where` locates it in the message, and `place` in the JSON result."""
 
     def __init__(
         self, same: Agreement, line: int, where: Iterable[str], place: CheckDetails, expected: object, seen: object
@@ -32,11 +37,11 @@ class Mismatch(Rejected):
 
     @property
     def message(self) -> str:
-        """One sentence for people."""
+        """The violation in one sentence."""
         return f"line {self._line}: {self._what}"
 
     def details(self, path: str) -> CheckDetails:
-        """For the details of a result."""
+        """Return the details for the result."""
         return self._facts | CheckDetails(evidence=[Evidence(path, self._line, self._what)])
 
 
@@ -52,9 +57,9 @@ class ComparingChecker:
         self._lacking = lacking
 
     def judged(self) -> tuple[Named, ...]:
-        """The property, if it was checked."""
+        """Return the property, if it was checked."""
         return (self._same,) if self.has_compared else ()
 
     def not_judged(self) -> dict[str, str]:
-        """What the recording lacks, if the property was not checked."""
+        """Return what the recording lacks, if the property was not checked."""
         return {} if self.has_compared else {self._same.id: self._lacking}

@@ -1,4 +1,8 @@
-"""Finds the event of a Run that shows a violation, and with it the actor, the time and the line."""
+"""Finds the event in a simulation's trace to which a violation should point, for the report of `kubeproof simulate`.
+
+Some violations come without a line: a check may know only the actor, or only that some pod never became ready. simulate.py then
+searches the trace backwards, for the last request of that actor or the last write to an object that the message names.
+"""
 
 from __future__ import annotations
 
@@ -13,17 +17,17 @@ from kubeproof.conformance.run.run import Event
 from kubeproof.conformance.systems.kubernetes.simulation.narration import METHODS, actor_of, sentence_of
 
 Blame = Callable[[Event], bool]
-"""Whether an event shows a violation. Of several, the last one does so best."""
+"""Whether an event may be to blame for a violation. Of several, the last one is reported."""
 _decode = msgspec.json.Decoder(Event).decode
 
 
 def by(actor: str, until_ms: float = inf) -> Blame:
-    """Blame a request of an actor that has ended until then."""
+    """Return a predicate for the requests of an actor that have completed by a given time."""
     return lambda event: event.action == "audit" and actor_of(event) == actor and (event.time_ms or 0) <= until_ms
 
 
 def named_in(problem: str) -> Blame:
-    """Blame a write to an object that a sentence names."""
+    """Return a predicate for the successful writes to objects that a message names."""
     words = {*re.findall(r"[\w.-]+", problem)}
 
     def blame(event: Event) -> bool:

@@ -1,4 +1,11 @@
-"""Random Runs of a whole cluster: users work while faults happen, then all faults end, and it has to come to rest."""
+"""The entry point of `kubeproof simulate cluster`: one seeded run of a whole cluster under random faults.
+
+A run has three phases in simulated time. The cluster starts (5 s). Simulated users work while faults are injected (60 s). Then
+all faults are healed, and the cluster must converge within 180 s.
+
+Safety is checked during the run (safety.py, renewals.py), and convergence after the faults (convergence.py). Finally the trace
+goes through the checker of real clusters' logs. This module wires these together and merges their verdicts.
+"""
 
 from __future__ import annotations
 
@@ -37,12 +44,13 @@ from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.impl.sim.world import World
 
 CONVERGENCE = "convergence"
-START_S, FAULTS_S = 5, 60
+START_S = 5
+FAULTS_S = 60
 """The time in which the cluster starts, and that in which faults happen."""
 CONVERGED_WITHIN_S = 180
-"""The time after the last fault in which a cluster must come to rest."""
+"""The time after the last fault within which a cluster must converge."""
 REST_S = 4
-"""A cluster is at rest when everything has been as specified for so long."""
+"""A cluster has converged when everything has been as specified for this long."""
 STEP_S = 2
 RECORDED = "kube-controller-manager"
 """The component whose watches are recorded: it sees all objects."""
@@ -71,7 +79,7 @@ def simulate(
 
 
 def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object] | None:
-    """A function that writes the Run with these options again. None if the simulator did not write it. Raises InvalidInput."""
+    """Return a function that repeats the run with these options, or None for another simulator's. Raises InvalidInput."""
     if options.get("simulation") != "cluster":
         return None
     plan = plan_from(options)
@@ -90,10 +98,10 @@ class _Simulation:
         self._world = World(plan.seed)
         self._recording = Recording(self._world, plan.options(), file)
         workloads = {name: WORKLOADS[name] for name in plan.workload}
-        flags = Flags(**{name: value for each in workloads.values() for name, value in each.flags.items()})
+        flags = Flags(**{name: value for workload in workloads.values() for name, value in workload.flags.items()})
         is_external = plan.topology == "external"
         bugs = switched_on(plan.bugs)
-        nodes = plan.nodes + sum(each.spare_nodes for each in workloads.values())
+        nodes = plan.nodes + sum(workload.spare_nodes for workload in workloads.values())
         options = Options(plan.masters, nodes, is_external, bugs, times=SHORT, flags=flags)
         self._cluster = Cluster(self._world, options, self._recording)
         if "upgrade" in plan.faults:
@@ -101,14 +109,15 @@ class _Simulation:
                 upgrade(self._cluster, machine, OLD)
         self._safety = Safety(self._cluster)
         self._renewals = Renewals(self._safety.history, self._safety.checked)
-        for each in self._cluster.components:
-            each.released = partial(self._renewals.take_release, each.name)
-            if each.lease == RECORDED:
-                self._recording.watch(each)
-        self._recording.proposed, self._recording.judge_answer = self._safety.take_proposal, self._judge_answer
+        for component in self._cluster.components:
+            component.released = partial(self._renewals.take_release, component.name)
+            if component.lease == RECORDED:
+                self._recording.watch(component)
+        self._recording.proposed = self._safety.take_proposal
+        self._recording.judge_answer = self._judge_answer
         self._asked: dict[str, int] = {}
-        """When each of the people got their last response before they had a complaint."""
-        late = tuple(dict.fromkeys(name for each in workloads.values() for name in each.late)) or COLLECTIONS
+        """When each simulated user got the last response before noticing a violation."""
+        late = tuple(dict.fromkeys(name for workload in workloads.values() for name in workload.late)) or COLLECTIONS
         self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._recording.fault, late)
         self._people: dict[str, People] = {"users": Users(self._world.stream("users"), plan.nodes)}
         for name, workload in workloads.items():
@@ -117,39 +126,39 @@ class _Simulation:
                 self._people[f"{name}-{number}"] = start(self._world.stream(f"{name}-{number}"), plan.nodes)
 
     def run(self) -> Outcome:
-        """All phases."""
+        """Run all phases, and merge the verdicts of all checks."""
         try:
             failure = self._phases()
-            judged = self._recording.judged(self._limits)
+            checked = self._recording.judged(self._limits)
         except Broken as broken:
             return self._violated(broken, self._details() | judged_as((), [broken.property]))
         except LimitReached as limit:
             return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
-        violations = [Broken(each.property, each.reason) for each in judged.violations]
+        violations = [Broken(violation.property, violation.reason) for violation in checked.violations]
         if failure:
             violations.append(Broken(CONVERGENCE, failure))
         violations += self._safety.violations.values()
-        held = [name for name, verdict in judged.properties.items() if verdict is Verdict.HOLDS]
-        unknown = {name: judged.remark for name, verdict in judged.properties.items() if verdict is Verdict.UNKNOWN}
-        held += sorted(self._safety.checked.union(*[each.checked for each in self._people.values()]))
-        lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | dict(judged.not_judged) | unknown
+        held = [name for name, verdict in checked.properties.items() if verdict is Verdict.HOLDS]
+        unknown = {name: checked.remark for name, verdict in checked.properties.items() if verdict is Verdict.UNKNOWN}
+        held += sorted(self._safety.checked.union(*[people.checked for people in self._people.values()]))
+        lacking = {name: f"no {needs}" for name, needs in NEEDS.items()} | dict(checked.not_judged) | unknown
         held.append(CONVERGENCE)
         lacking |= {name: reason for name, reason in NOT_GUARANTEED.items() if name in held}
         held = [name for name in held if name not in NOT_GUARANTEED]
-        details = self._details() | judged_as(held, [each.property for each in violations], lacking)
+        details = self._details() | judged_as(held, [violation.property for violation in violations], lacking)
         if violations:
-            return self._violated(violations[0], details, judged.violations[0].evidence if judged.violations else ())
-        return Outcome(Verdict.UNKNOWN, None, judged.remark, details) if unknown else Outcome(Verdict.HOLDS, None, "", details)
+            return self._violated(violations[0], details, checked.violations[0].evidence if checked.violations else ())
+        return Outcome(Verdict.UNKNOWN, None, checked.remark, details) if unknown else Outcome(Verdict.HOLDS, None, "", details)
 
-    def _violated(self, broken: Broken, details: SimulationDetails, shown: Sequence[Evidence] = ()) -> Outcome:
+    def _violated(self, broken: Broken, details: SimulationDetails, log_evidence: Sequence[Evidence] = ()) -> Outcome:
         """Return a violation with its actor, time and line. The checker's evidence begins with the line that completes it."""
         lines = self._recording.lines()
-        line = shown[0].line if shown else broken.line
+        line = log_evidence[0].line if log_evidence else broken.line
         if broken.actor:
             line = blame.last_line(lines, blame.by(broken.actor, self._asked.get(broken.actor, inf)))
         line = line or blame.last_line(lines, blame.named_in(str(broken))) or len(lines)
         at, sentence = blame.describe_event(lines, line)
-        evidence = [(each.line, each.what) for each in shown[1:]]
+        evidence = [(item.line, item.what) for item in log_evidence[1:]]
         evidence.append((None, sentence))
 
         def of_run(run: str | None) -> RejectionDetails:
@@ -170,6 +179,7 @@ class _Simulation:
             self._asked[call.sender] = self._world.now_ms
 
     def _phases(self) -> str | None:
+        """Run the simulation. Return why the cluster has not converged, or None if it has."""
         for name, people in self._people.items():
             self._begin(name, people)
         self._pass(START_S)
@@ -181,12 +191,12 @@ class _Simulation:
             people.is_calm = True
         self._faults.heal()
         self._recording.note("heal", "environment")
-        rest = 0
+        stable_s = 0
         for _ in range(0, CONVERGED_WITHIN_S, STEP_S):
             self._pass(STEP_S)
             problem = next(problems(self._safety, self._cluster), None)
-            rest = 0 if problem else rest + STEP_S
-            self._recording.has_ended |= rest > REST_S
+            stable_s = 0 if problem else stable_s + STEP_S
+            self._recording.has_ended |= stable_s > REST_S
             if self._recording.has_ended:
                 problem = next(problems(self._safety, self._cluster, all_rules()), None)
                 if problem is None:
@@ -194,9 +204,9 @@ class _Simulation:
         return f"{CONVERGED_WITHIN_S} s after the last fault {problem}"
 
     def _begin(self, name: str, people: People) -> None:
-        """Let people work. They have access to all API servers."""
+        """Start simulated users, who can reach all API servers."""
         cluster = self._cluster
-        servers = [each.name for each in cluster.servers]
+        servers = [server.name for server in cluster.servers]
         Component(name, Machine(self._world, "office"), cluster.connections, servers, lambda *_: people).start()
 
     def _pass(self, seconds: int) -> None:

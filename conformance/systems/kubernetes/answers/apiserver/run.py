@@ -1,6 +1,11 @@
-"""Judges the Run of an API server: sends the same requests at the same times to the reference, which makes the same choices.
+"""Checks the trace of `kubeproof serve` by deterministic replay, for `kubeproof check`.
 
-The Run also has the requests of controllers, schedulers and kubelets. So the writes that they cause are checked by the rules.
+A new reference API server gets the recorded seed, and each request at its recorded time. It therefore makes the same random
+choices, and every response, watch event and webhook call must be equal. Webhooks are not called again: their responses come
+from the trace.
+
+The trace includes the requests of controllers, schedulers and kubelets, which may be real ones. So the writes that the replay
+produces are also checked against the rules of Kubernetes (rules/).
 """
 
 from __future__ import annotations
@@ -49,7 +54,7 @@ from kubeproof.impl.apiserver.webhook_calls import Call, Calls, Result, Webhooks
 
 
 def open_run(path: str, blocks: Iterator[bytes], cache_lag_s: float | None = None) -> tuple[RunReader[Event], RunChecker]:
-    """The events of a Run, and a reference that begins as the recorded server has begun. Raises InvalidInput."""
+    """Return a reader of a trace, and a checker whose server starts as the recorded one did. Raises InvalidInput."""
     run = RunReader[Event](path, Event, blocks)
     try:
         options = msgspec.convert(run.header.options, Options)
@@ -92,17 +97,17 @@ class BrokenRule(Rejected):
 
     @property
     def message(self) -> str:
-        """One sentence for people."""
+        """The violation in one sentence."""
         return f"line {self._line}: {self}"
 
     def details(self, path: str) -> RejectionDetails:
-        """For the details of a result."""
+        """Return the details for the result."""
         what = f"no state of the {self._lag_s:g} s before justifies this write; --cache-lag sets that time"
         return RejectionDetails(line=self._line, evidence=[Evidence(path, self._line, what)])
 
 
 class RunChecker(ComparingChecker):
-    """Judges the events in order. `events` counts those that are accepted."""
+    """Replays and checks the events in order. `events` counts those that are accepted."""
 
     def __init__(self, options: Options, lag_s: float) -> None:
         super().__init__(SAME_ANSWERS, "the Run has no response and no event of a watch")
@@ -114,11 +119,11 @@ class RunChecker(ComparingChecker):
         self._server = ReportingServer(lambda: self._time, Random(options.seed), self._monitor.add, access=access)
         self._monitor.checked.clear()  # The objects that every cluster has are not in the Run.
         self._requests: dict[int, tuple[int, messages.Request]] = {}
-        """Those without a response yet, with their lines."""
+        """The requests that have no response yet, with their lines."""
         self._names: dict[int, str] = {}
-        """The requests, for people."""
+        """A description of each request, for messages."""
         self._responses: dict[int, messages.Response] = {}
-        """Those of the reference that are not compared yet."""
+        """The reference's responses that have not been compared yet."""
         self._watches: dict[int, Watch] = {}
         self._shown: dict[int, list[Change]] = {}
         """Events of the reference's watches that are not compared yet."""
@@ -129,17 +134,17 @@ class RunChecker(ComparingChecker):
         self._hidden = HiddenValues()
 
     def judged(self) -> tuple[Named, ...]:
-        """The properties that were checked. Without a response, the writes are only those of the reference."""
+        """Return the checked properties. Rules count only if a response has confirmed that the writes were the recorded ones."""
         compared = super().judged()
         rules = sorted(self._monitor.checked - self._monitor.unchecked.keys()) if compared else []
         return *compared, *[all_rules()[id_] for id_ in rules]
 
     def not_judged(self) -> dict[str, str]:
-        """Why other properties were not checked."""
+        """Return why the other properties were not checked."""
         return super().not_judged() | self._monitor.unchecked
 
     def take(self, line: int, event: Event) -> None:
-        """Judge an event. Raises OtherAnswer, BrokenRule, CannotBeJudged, or LimitReached if it needs a hidden value."""
+        """Check an event. Raises OtherAnswer, BrokenRule, CannotBeJudged, or LimitReached if it needs a hidden value."""
         match event:
             case Request():
                 self._send(line, event)
@@ -158,7 +163,7 @@ class RunChecker(ComparingChecker):
         self.events += 1
 
     def _report_violation(self, number: int) -> None:
-        """A response that differs comes first, since the writes are then not those of the recorded server."""
+        """Raise a pending rule violation. Compare the response first: if it differs, the writes are not the recorded server's."""
         line, _ = self._requests.pop(number)
         if self._monitor.violations:
             rule = next(iter(self._monitor.violations))
@@ -188,81 +193,86 @@ class RunChecker(ComparingChecker):
         self._go_on(sent.number, self._server.api.handle(request, context))
 
     def _go_on(self, number: int, operation: storage.Operation[Any], results: list[Result] | None = None) -> None:
-        """Take a request, or the conversion for a watch, to its end or to its next calls."""
+        """Run a request, or the conversion for a watch, until it is finished or calls webhooks again."""
         _, request = self._requests.get(number, (0, OWN))
-        found = self._server.run_for(request, until_calls(operation, results))
-        if isinstance(found, Calls):
-            self._waiting[number] = _Waiting(operation, found, [], [])
-        elif found is not None:
-            if isinstance(found.body, Watch):
-                self._watches[number], found = found.body, found._replace(body=None)
-            self._responses[number] = found
+        outcome = self._server.run_for(request, until_calls(operation, results))
+        if isinstance(outcome, Calls):
+            self._waiting[number] = _Waiting(operation, outcome, [], [])
+        elif outcome is not None:
+            if isinstance(outcome.body, Watch):
+                self._watches[number] = outcome.body
+                outcome = outcome._replace(body=None)
+            self._responses[number] = outcome
 
     def _compare_call(self, line: int, event: WebhookRequest) -> None:
-        seen = event.args
-        if seen.number not in self._names:
-            raise CannotBeJudged(f"args.number: expected that of an earlier request, got {seen.number}")
-        watch = self._watches.get(seen.number)
-        if seen.number not in self._waiting and isinstance(watch, ConvertedWatch) and watch.is_behind:
-            self._go_on(seen.number, watch.catch_up())
-        waiting = self._waiting.get(seen.number)
+        recorded = event.args
+        if recorded.number not in self._names:
+            raise CannotBeJudged(f"args.number: expected that of an earlier request, got {recorded.number}")
+        watch = self._watches.get(recorded.number)
+        if recorded.number not in self._waiting and isinstance(watch, ConvertedWatch) and watch.is_behind:
+            self._go_on(recorded.number, watch.catch_up())
+        waiting = self._waiting.get(recorded.number)
         if waiting is None or len(waiting.seen) == len(waiting.calls):
-            codes = (self._responses[seen.number].code,) if seen.number in self._responses else ()
-            raise self._reject(line, seen.number, Difference("webhook", None, seen.webhook), codes)
-        waiting.seen.append(call := waiting.calls[len(waiting.seen)])
+            codes = (self._responses[recorded.number].code,) if recorded.number in self._responses else ()
+            raise self._reject(line, recorded.number, Difference("webhook", None, recorded.webhook), codes)
+        call = waiting.calls[len(waiting.seen)]
+        waiting.seen.append(call)
         expected = {"webhook": call.webhook, "url": call.url, "body": call.review}
-        body = call.review if seen.body is UNSET else seen.body
-        self._compare(line, seen.number, expected, {"webhook": seen.webhook, "url": seen.url, "body": body})
+        body = call.review if recorded.body is UNSET else recorded.body
+        self._compare(line, recorded.number, expected, {"webhook": recorded.webhook, "url": recorded.url, "body": body})
 
     def _take_result(self, event: WebhookResponse) -> None:
-        seen = event.args
-        waiting = self._waiting.get(seen.number)
+        recorded = event.args
+        waiting = self._waiting.get(recorded.number)
         if waiting is None or len(waiting.results) == len(waiting.seen):
-            raise CannotBeJudged(f"args.number: expected a request that has called a webhook, got {seen.number}")
-        self._hidden.note_review(seen.text)
-        waiting.results.append(Result(seen.outcome, seen.text, seen.code))
+            raise CannotBeJudged(f"args.number: expected a request that has called a webhook, got {recorded.number}")
+        self._hidden.note_review(recorded.text)
+        waiting.results.append(Result(recorded.outcome, recorded.text, recorded.code))
         if len(waiting.results) == len(waiting.calls):
-            del self._waiting[seen.number]
-            self._go_on(seen.number, waiting.operation, waiting.results)
+            del self._waiting[recorded.number]
+            self._go_on(recorded.number, waiting.operation, waiting.results)
 
     def _compare_response(self, line: int, event: Response) -> None:
-        seen = event.args
-        if waiting := self._waiting.get(seen.number):
-            raise self._reject(line, seen.number, Difference("webhook", waiting.calls[-1].webhook, None), (seen.code,))
-        expected = self._responses.pop(seen.number, None)
+        recorded = event.args
+        if waiting := self._waiting.get(recorded.number):
+            raise self._reject(line, recorded.number, Difference("webhook", waiting.calls[-1].webhook, None), (recorded.code,))
+        expected = self._responses.pop(recorded.number, None)
         if expected is None:
-            raise CannotBeJudged(f"args.number: expected a request that waits for its response, got {seen.number}")
-        if ABOUT_RELEASE.search(self._names[seen.number]):
+            raise CannotBeJudged(f"args.number: expected a request that waits for its response, got {recorded.number}")
+        if ABOUT_RELEASE.search(self._names[recorded.number]):
             return
-        self._hidden.note_response(self._requests[seen.number][1], expected)
-        codes = expected.code, seen.code
-        if expected.code != seen.code:
-            raise self._reject(line, seen.number, Difference("code", expected.code, seen.code), codes)
-        if seen.body is not UNSET:
-            is_earlier = self._is_of_earlier_release and DISCOVERY.search(self._names[seen.number])
-            bodies = (expected.body, seen.body)
-            self._compare(line, seen.number, *(map(_without_completed, bodies) if is_earlier else bodies), codes=codes)
+        self._hidden.note_response(self._requests[recorded.number][1], expected)
+        codes = expected.code, recorded.code
+        if expected.code != recorded.code:
+            raise self._reject(line, recorded.number, Difference("code", expected.code, recorded.code), codes)
+        if recorded.body is not UNSET:
+            expected_body = expected.body
+            recorded_body = recorded.body
+            if self._is_of_earlier_release and DISCOVERY.search(self._names[recorded.number]):
+                expected_body = _without_completed(expected_body)
+                recorded_body = _without_completed(recorded_body)
+            self._compare(line, recorded.number, expected_body, recorded_body, codes=codes)
 
     def _compare_event(self, line: int, event: WatchEvent) -> None:
-        seen = event.args
-        watch = self._watches.get(seen.number)
-        waiting = self._shown.setdefault(seen.number, [])
+        recorded = event.args
+        watch = self._watches.get(recorded.number)
+        waiting = self._shown.setdefault(recorded.number, [])
         if watch is None:
-            raise CannotBeJudged(f"args.number: expected the request of a watch, got {seen.number}")
+            raise CannotBeJudged(f"args.number: expected the request of a watch, got {recorded.number}")
         if not waiting:
-            waiting += watch.take(seen.time)
-        if not waiting and seen.type == "BOOKMARK":
-            waiting.append(watch.bookmark(seen.time))
+            waiting += watch.take(recorded.time)
+        if not waiting and recorded.type == "BOOKMARK":
+            waiting.append(watch.bookmark(recorded.time))
         if not waiting:
-            raise self._reject(line, seen.number, Difference("event", None, seen.type))
-        self._compare(line, seen.number, waiting.pop(0)._asdict(), {"type": seen.type, "object": seen.object})
+            raise self._reject(line, recorded.number, Difference("event", None, recorded.type))
+        self._compare(line, recorded.number, waiting.pop(0)._asdict(), {"type": recorded.type, "object": recorded.object})
 
-    def _compare(self, line: int, number: int, expected: Any, seen: Any, *, codes: tuple[int, ...] = ()) -> None:
+    def _compare(self, line: int, number: int, expected: Any, recorded: Any, *, codes: tuple[int, ...] = ()) -> None:
         expected = msgspec.json.decode(msgspec.json.encode(expected))
-        if expected == seen:
+        if expected == recorded:
             return
         comparison = ComparisonWithOmissions() if self._hides_values else Comparison()
-        if difference := comparison.difference(expected, seen, "answer"):
+        if difference := comparison.difference(expected, recorded, "answer"):
             raise self._reject(line, number, difference, codes)
 
     def _reject(self, line: int, number: int, difference: Difference, codes: tuple[int, ...] = ()) -> OtherAnswer | LimitReached:
@@ -274,7 +284,7 @@ class RunChecker(ComparingChecker):
 
 
 def _without_completed(document: Any) -> Any:
-    """A document of discovery without the resources of the groups in COMPLETED."""
+    """Return a discovery document without the resources of the groups in COMPLETED."""
     match document:
         case {"kind": "APIResourceList", "groupVersion": str(version)} if version.partition("/")[0] in COMPLETED:
             return document | {"resources": []}

@@ -1,4 +1,9 @@
-"""The property of recorded answers: they are those of the reference."""
+"""The property `same_answers` (every recorded response of an API server is one that the reference may give) and its violation.
+
+The three checkers in this package raise `OtherAnswer` at the first response that differs. It names the request and the field.
+If the checker knows which earlier requests make the response impossible, they are attached as a minimal counterexample, in the
+same form as for a history that is not linearizable.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,7 @@ class Asked(NamedTuple):
 
 
 class OtherAnswer(Mismatch):
-    """An answer that differs from that of the reference. `excluded_by` are the earlier requests that exclude it, if known."""
+    """A response that differs from the reference's. `excluded_by` are the earlier requests that rule it out, if known."""
 
     def __init__(self, line: int, request: str, difference: Difference, excluded_by: Sequence[Asked] | None = None) -> None:
         field, expected, seen = difference
@@ -30,16 +35,16 @@ class OtherAnswer(Mismatch):
         self._excluded_by = excluded_by
 
     def details(self, path: str) -> CheckDetails:
-        """For the details of a result."""
+        """Return the details for the result."""
         details = super().details(path)
         if self._excluded_by is not None:
             earlier = [Evidence(path, line, request) for line, request in self._excluded_by]
             details.evidence = [*(details.evidence or ()), *earlier]
-            details.core = [_in_order(each) for each in (*self._excluded_by, self._asked)]
+            details.core = [_in_order(step) for step in (*self._excluded_by, self._asked)]
         return details
 
 
 def _in_order(asked: Asked) -> ClientOperation:
-    """A request as operations of client histories are shown. One followed the other, so lines are their times."""
+    """Convert a request to an operation of a client history. Requests were sequential, so line numbers serve as times."""
     line, request = asked
     return ClientOperation("client", request, call=2 * line, end=2 * line + 1, line=line)

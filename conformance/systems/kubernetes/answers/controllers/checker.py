@@ -1,4 +1,12 @@
-"""Judges recorded work of controllers: the reference cluster takes the same steps, and comes to rest in the same state."""
+"""Checks a recording of the real Kubernetes controllers against the reference controllers, for `kubeproof check`.
+
+It starts a reference cluster with the options and the stub nodes of the recording. For each step it performs the recorded
+actions (steps.py), runs the cluster until it has converged, and compares the objects, the rejected requests, the cloud, and
+what the controllers have created and deleted.
+
+Real controllers race with each other. A recording therefore lists under `varies` what differed between repetitions on the real
+cluster, and that is not compared.
+"""
 
 from __future__ import annotations
 
@@ -51,13 +59,13 @@ RECORDED_WITH = Options(
     node_status_update_frequency=2,
 )
 NODES = 3
-"""Those that are there at the beginning."""
+"""The number of nodes at the start."""
 PAUSE_S = 0.5
 """The time between two steps, in which the recorder has read the state."""
 QUIET_S = 2.25
 """A step ends after so long without a change. That covers a batch of the Job controller, but no deadline of a later step."""
 LONGEST_S = 30.0
-"""Within this time a cluster comes to rest, unless the recording says how long it took."""
+"""The time within which a cluster must converge, unless the recording says how long it took."""
 ONLY_THERE = ("kube-root-ca.crt", "default")
 """Objects of every namespace, which are listed only in recordings about them."""
 ABOUT_THEM = ("serviceaccount", "namespace")
@@ -81,7 +89,7 @@ class ControllersChecker(ComparingChecker):
         self._cluster = Cluster()
         self._names = Names()
         self._roles = {*map(uid, self._list("ClusterRole"))}
-        """Those that every API server has."""
+        """The UIDs of the built-in ClusterRoles, which recordings omit."""
         self._user = User(self._cluster, self._names, header.namespaces[0], new_cloud(NODES) if header.cloud else None)
         for namespace in header.namespaces:
             self._cluster.send(create(NAMESPACES.path(""), {"metadata": {"name": namespace}}))
@@ -97,13 +105,13 @@ class ControllersChecker(ComparingChecker):
     def take(self, line: int, step: Step) -> None:
         """Take a step and compare. Raises Difference or CannotBeJudged."""
         self._cluster.run_for(PAUSE_S)
-        begin = self._cluster.now
+        start = self._cluster.now
         if self._user.cloud:
             self._user.cloud.changes.clear()
         try:
-            answers = [answer for action in step.do if (answer := self._user.perform(action)) and answer.code >= 400]
-            past = self._cluster.now - begin
-            self._cluster.rest(max(0, (step.seconds or 0) - past), (step.seconds or LONGEST_S) + 2, QUIET_S)
+            rejections = [response for action in step.do if (response := self._user.perform(action)) and response.code >= 400]
+            elapsed_s = self._cluster.now - start
+            self._cluster.rest(max(0, (step.seconds or 0) - elapsed_s), (step.seconds or LONGEST_S) + 2, QUIET_S)
         except Unrest as problem:
             raise Difference(line, step.number, "", "", "a converged state", Described(str(problem))) from None
         except (KeyError, TypeError, AttributeError) as error:
@@ -112,7 +120,7 @@ class ControllersChecker(ComparingChecker):
         self._cluster.writes = []
         objects = self._objects()
         state = self._names.rest(step.number, objects)
-        for difference in self._differences(line, step, answers, state, self._names.whole(objects)):
+        for difference in self._differences(line, step, rejections, state, self._names.whole(objects)):
             raise difference
         for difference in self._changes(line, step, sent):
             raise difference
@@ -127,38 +135,39 @@ class ControllersChecker(ComparingChecker):
         )
 
     def _objects(self) -> list[Found]:
-        """All objects that a recording lists."""
+        """Return the reference's objects of the kinds and namespaces that the recording covers."""
         found = [Found(kind, value) for kind in self._header.kinds for value in self._list(kind)]
         return [*filter(self._is_listed, found)]
 
     def _list(self, kind: str) -> list[Object]:
         return items(self._cluster.send(get(resource_of(KINDS_BY_NAME[kind]).everywhere)).body, "items")
 
-    def _is_listed(self, each: Found) -> bool:
-        if each.kind == "Namespace":
-            return each.name in self._header.namespaces
-        if each.namespace:
-            is_default = each.name in ONLY_THERE and each.kind in ("ConfigMap", "ServiceAccount")
-            return each.namespace in self._header.namespaces and (not is_default or self._header.controller in ABOUT_THEM)
-        return each.kind != "ClusterRole" or each.uid not in self._roles
+    def _is_listed(self, item: Found) -> bool:
+        if item.kind == "Namespace":
+            return item.name in self._header.namespaces
+        if item.namespace:
+            is_default = item.name in ONLY_THERE and item.kind in ("ConfigMap", "ServiceAccount")
+            return item.namespace in self._header.namespaces and (not is_default or self._header.controller in ABOUT_THEM)
+        return item.kind != "ClusterRole" or item.uid not in self._roles
 
     def _differences(
-        self, line: int, step: Step, answers: list[Response], state: dict[str, Object], whole: dict[str, Object]
+        self, line: int, step: Step, rejections: list[Response], state: dict[str, Object], whole: dict[str, Object]
     ) -> Iterator[Difference]:
-        varies = [each for fact in step.facts for each in fact.line.varies]
+        varies = [entry for fact in step.facts for entry in fact.line.varies]
         recorded = {fact.line.at_rest: fact for fact in step.facts if fact.line.at_rest}
-        expected_answers = [(answer.code, answer.body.get("reason")) for answer in answers]
-        seen_answers = [(fact.line.answer.code, fact.line.answer.reason) for fact in step.facts if fact.line.answer]
-        if expected_answers != seen_answers:
-            yield Difference(line, step.number, "answer", "", Described(expected_answers), Described(seen_answers))
+        expected_rejections = [(response.code, response.body.get("reason")) for response in rejections]
+        recorded_rejections = [(fact.line.answer.code, fact.line.answer.reason) for fact in step.facts if fact.line.answer]
+        if expected_rejections != recorded_rejections:
+            yield Difference(line, step.number, "answer", "", Described(expected_rejections), Described(recorded_rejections))
         if self._user.cloud:
             yield from _cloud_differences(self._user.cloud, step, varies)
-        unsteady = {NUMBER.sub("~", each.partition(": only in")[0]) for each in varies if ": only in" in each}
+        # These objects existed only in some repetitions on the real cluster.
+        unsteady = {NUMBER.sub("~", entry.partition(": only in")[0]) for entry in varies if ": only in" in entry}
         for path, fact in recorded.items():
             if path in state:
-                for field, expected, seen in _fields(_completed(state[path], whole[path], fact.line.object_), fact.line.object_):
+                for field, expected, got in _fields(_completed(state[path], whole[path], fact.line.object_), fact.line.object_):
                     if not _may_vary(path, field, varies):
-                        yield Difference(fact.number, step.number, path, field, expected, seen)
+                        yield Difference(fact.number, step.number, path, field, expected, got)
             elif NUMBER.sub("~", path) not in unsteady:
                 yield Difference(fact.number, step.number, path, "", MISSING, Described("this object"))
         for path in sorted(state.keys() - recorded.keys()):
@@ -166,67 +175,68 @@ class ControllersChecker(ComparingChecker):
                 yield Difference(line, step.number, path, "", Described("this object"), MISSING)
 
     def _changes(self, line: int, step: Step, sent: Iterable[Write]) -> Iterator[Difference]:
-        """Differences in what controllers have created and deleted, and in which order."""
-        varies = {varying(each) for fact in step.facts for each in fact.line.varies}
+        """Yield the differences in what controllers have created and deleted, and in which order."""
+        varies = {varying(entry) for fact in step.facts for entry in fact.line.varies}
         changes = made(sent, self._names)
         orders = recorded(step.facts)
         expected = Counter(changes)
-        seen = sum(orders.values(), Counter[Change]())
-        for change in sorted({*expected, *seen}):
-            if expected[change] != seen[change] and str(change) not in varies:
-                times = [Described(f"{count[change]} times") for count in (expected, seen)]
+        got = sum(orders.values(), Counter[Change]())
+        for change in sorted({*expected, *got}):
+            if expected[change] != got[change] and str(change) not in varies:
+                times = [Described(f"{count[change]} times") for count in (expected, got)]
                 yield Difference(line, step.number, str(change), "", *times)
         if not varies and (wrong := out_of_order(changes, orders)):
-            yield Difference(line, step.number, "order of changes", "", *[Described(str(each)) for each in wrong])
+            yield Difference(line, step.number, "order of changes", "", *[Described(str(side)) for side in wrong])
 
 
 def _completed(form: Any, whole: Any, recorded: Any) -> Any:
-    """The normal form with the further fields that a recorder has kept. These are compared with the whole object."""
+    """Extend a normal form by the further fields that the recording has, with their values from the whole object."""
     if not (isinstance(form, dict) and isinstance(whole, dict) and isinstance(recorded, dict)):
         return form
-    kept = recorded.keys() & whole.keys()
-    return form | {
-        name: _completed(form.get(name, {} if isinstance(whole[name], dict) else whole[name]), whole[name], recorded[name])
-        for name in kept
-    }
+    completed = dict(form)
+    for name in recorded.keys() & whole.keys():
+        default = {} if isinstance(whole[name], dict) else whole[name]
+        completed[name] = _completed(form.get(name, default), whole[name], recorded[name])
+    return completed
 
 
-def _fields(expected: Any, seen: Any, field: str = "") -> Iterator[tuple[str, Any, Any]]:
-    """The fields that differ. A map that is not there is one without fields: some of them may vary."""
-    expected, seen = (
-        {} if one is MISSING and isinstance(other, dict) else one for one, other in ((expected, seen), (seen, expected))
-    )
-    if isinstance(expected, dict) and isinstance(seen, dict):
-        for name in sorted({*expected, *seen}):
-            yield from _fields(expected.get(name, MISSING), seen.get(name, MISSING), f"{field}.{name}" if field else name)
-    elif isinstance(expected, list) and isinstance(seen, list):
-        for number, pair in enumerate(zip_longest(expected, seen, fillvalue=MISSING)):
-            if any(each is MISSING for each in pair):
+def _fields(expected: Any, got: Any, field: str = "") -> Iterator[tuple[str, Any, Any]]:
+    """Yield each field that differs, with both values. A missing map counts as empty, since only some fields may vary."""
+    if expected is MISSING and isinstance(got, dict):
+        expected = {}
+    elif got is MISSING and isinstance(expected, dict):
+        got = {}
+    if isinstance(expected, dict) and isinstance(got, dict):
+        for name in sorted({*expected, *got}):
+            yield from _fields(expected.get(name, MISSING), got.get(name, MISSING), f"{field}.{name}" if field else name)
+    elif isinstance(expected, list) and isinstance(got, list):
+        for number, pair in enumerate(zip_longest(expected, got, fillvalue=MISSING)):
+            if any(side is MISSING for side in pair):
                 yield f"{field}[{number}]", *pair
             else:
                 yield from _fields(*pair, f"{field}[{number}]")
-    elif isinstance(expected, UnknownUid) and seen != expected:
-        yield from _fields(expected.actual, seen, field)
-    elif expected != seen:
-        yield field, expected, seen
+    elif isinstance(expected, UnknownUid) and got != expected:
+        yield from _fields(expected.actual, got, field)
+    elif expected != got:
+        yield field, expected, got
 
 
 def _may_vary(path: str, field: str, varies: list[str]) -> bool:
     """Whether a field was not the same in all recordings, for this object or one with an interchangeable name."""
     field = field.partition("[")[0]  # A list varies as a whole.
-    for each in varies:
-        varying_path, _, varying_field = each.partition(": ")
+    for entry in varies:
+        varying_path, _, varying_field = entry.partition(": ")
         if NUMBER.sub("~", varying_path) == NUMBER.sub("~", path) and f"{field}.".startswith(f"{varying_field}."):
             return True
     return False
 
 
 def _cloud_differences(cloud: Cloud, step: Step, varies: list[str]) -> Iterator[Difference]:
-    """What was asked of the cloud, and what it has."""
+    """Yield the differences in the calls to the cloud, and in its resources."""
     for number, line in step.facts:
         calls = None if line.cloud_calls is UNSET or "cloud calls" in varies else line.cloud_calls
-        for part, expected, seen in differences(cloud, calls, None if line.cloud_has is UNSET else line.cloud_has):
-            for difference in _fields(expected, seen):
+        for part, expected, got in differences(cloud, calls, None if line.cloud_has is UNSET else line.cloud_has):
+            for difference in _fields(expected, got):
                 yield Difference(number, step.number, part, *difference)
 
 

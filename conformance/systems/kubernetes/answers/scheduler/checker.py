@@ -1,4 +1,9 @@
-"""Judges recorded decisions of kube-scheduler: the reference decides the same, for the same reasons."""
+"""Checks recorded decisions of the real kube-scheduler against the reference scheduler, for `kubeproof check`.
+
+For each case, the reference schedules the same pod in the same cluster, with the recorded weights. It must agree on the best
+nodes, and also on the reasons: each filter's verdict, each score and the victims of preemption. Causes are compared before
+their consequences, so the first difference points to the responsible plugin.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ SAME_DECISIONS = Agreement("same_decisions", "Every decision is one that the ref
 
 
 class DecisionChecker(ComparingChecker):
-    """Judges the cases in order. `events` counts those that are accepted."""
+    """Checks the cases in order. `events` counts those that are accepted."""
 
     def __init__(self, path: str, header: SchedulerHeader) -> None:
         filters = [plugin.name for plugin in DEFAULT_PROFILE.filter]
@@ -31,7 +36,7 @@ class DecisionChecker(ComparingChecker):
         self._cluster: Cluster | None = None
 
     def take(self, line: int, case: Case) -> None:
-        """Judge a decision. Raises Mismatch or CannotBeJudged."""
+        """Check one decision. Raises Mismatch or CannotBeJudged."""
         if case.cluster:
             self._cluster = Cluster(case.cluster)
         if self._cluster is None:
@@ -41,12 +46,12 @@ class DecisionChecker(ComparingChecker):
             expected = facts(decide(self._profile, PodInfo(pod), self._cluster.snapshot()))
         except (LookupError, ValueError) as error:
             raise CannotBeJudged(f"{case.case}: expected objects that the API server accepts: {error!r}") from None
-        seen = facts(case.expect)
+        recorded = facts(case.expect)
         self._cluster.change(pod, case.then)
-        for place in sorted({*expected, *seen}, key=lambda each: (FIELDS.index(each.field), each)):
-            if expected.get(place) != seen.get(place):
-                where = case.case, place.node and f"node {place.node}", place.plugin, place.field
-                fields = CheckDetails(case=case.case, node=place.node or None, plugin=place.plugin or None, field=place.field)
-                raise Mismatch(SAME_DECISIONS, line, where, fields, expected.get(place, MISSING), seen.get(place, MISSING))
+        for key in sorted({*expected, *recorded}, key=lambda fact: (FIELDS.index(fact.field), fact)):
+            if expected.get(key) != recorded.get(key):
+                where = case.case, key.node and f"node {key.node}", key.plugin, key.field
+                fields = CheckDetails(case=case.case, node=key.node or None, plugin=key.plugin or None, field=key.field)
+                raise Mismatch(SAME_DECISIONS, line, where, fields, expected.get(key, MISSING), recorded.get(key, MISSING))
         self.has_compared = True
         self.events += 1
