@@ -7,6 +7,8 @@ from dataclasses import dataclass, field, fields
 from functools import wraps
 from typing import Any, TypeVar
 
+from kubeproof.impl.release import RELEASED_BUGS
+
 Made = TypeVar("Made")
 
 
@@ -28,6 +30,11 @@ def bug(reference: str, kind: str, sentence: str) -> bool:
 def bugs_of(switches: type) -> dict[str, Bug]:
     """The bugs of such a dataclass, by the name of their switch."""
     return {switch.name: switch.metadata["bug"] for switch in fields(switches)}
+
+
+def switch_on_released(switches: type[Made]) -> Made:
+    """Return such a dataclass with the bugs that Kubernetes has."""
+    return switches(**dict.fromkeys(RELEASED_BUGS.intersection(bugs_of(switches)), True))
 
 
 def formerly(**names: str) -> Callable[[type[Made]], type[Made]]:

@@ -8,12 +8,15 @@ from pathlib import Path
 
 import click
 
+from kubeproof.conformance.cli.options import release_option
 from kubeproof.conformance.run.extras import how_to_get
+from kubeproof.impl.release import MIXED, Release
 
 
 @click.command()
 @click.argument("folder", required=False, type=click.Path(file_okay=False, path_type=Path))
-def envtest(folder: Path | None) -> int:
+@release_option
+def envtest(folder: Path | None, release: Release | None) -> int:
     """Print a folder for KUBEBUILDER_ASSETS, to run envtest suites on the reference.
 
     The folder has `kube-apiserver`, `etcd`, and a `kubectl` that runs yours. It is FOLDER, or one in your cache. Each suite gets
@@ -34,5 +37,5 @@ def envtest(folder: Path | None) -> int:
 
     if not (find_spec("uvicorn") and find_spec("httptools")):
         raise click.ClickException(f"kubeproof envtest needs the extra `server`: {how_to_get('server')}")
-    click.echo(os.fsencode(write_assets(folder)))
+    click.echo(os.fsencode(write_assets(folder, release or MIXED)))
     return 0

@@ -18,6 +18,7 @@ from kubeproof.conformance.cli.options import (
     keep_runs_in,
     keep_steps_option,
     out_option,
+    release_option,
     set_option,
     threads_option,
 )
@@ -26,6 +27,7 @@ from kubeproof.conformance.cli.table import print_table
 from kubeproof.conformance.report.exploration import exploration_lines
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
+from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -43,6 +45,7 @@ def _names() -> list[str]:
 @click.option("--group", type=click.Choice(["quick", "full", "bugs"]), help="All scenarios of a group.")
 @click.option("--all", "all_", is_flag=True, help="Explore a failover with each workload and fault, and print a table.")
 @set_option
+@release_option
 @threads_option
 @click.option("--exact", is_flag=True, help="Store complete states instead of fingerprints.")
 @click.option(
@@ -75,6 +78,7 @@ def explore(
     group: str | None,
     all_: bool,
     settings: tuple[str, ...],
+    release: Release | None,
     threads: int | None,
     exact: bool,
     checkpoint: Path | None,
@@ -107,18 +111,21 @@ def explore(
       kubeproof explore raft-elections --node "python my_raft.py"
       kubeproof explore --model my_system.py --set clients=3
     """
-    from kubeproof.conformance.scenarios.scenario import GROUPS, load, shipped
+    from kubeproof.conformance.scenarios.scenario import GROUPS, load, select_release, shipped
 
     if settings:  # several may follow one --set
         settings = (*settings, *[each for each in scenarios if "=" in each])
         scenarios = tuple([each for each in scenarios if "=" not in each])
+    settings += select_release(release)
     if list_:
         print_table(_listed((group,) if group else GROUPS))
         return 0
     from kubeproof.conformance.scenarios.track_record import left_out
 
     for path in shipped(group) if group else ():
-        if node is None and (why := left_out(load(path.stem))):
+        if release and load(path.stem).find_release() is None:
+            click.echo(f"skipped: {path.stem}: it has no release of Kubernetes", err=True)
+        elif node is None and (why := left_out(load(path.stem))):
             click.echo(f"skipped: {path.stem}: {why}", err=True)
         else:
             scenarios = (*scenarios, path.stem)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kubeproof.conformance.cli.options import cluster_option, engine_options
+from kubeproof.conformance.cli.options import cluster_option, engine_options, release_option
 from kubeproof.conformance.cli.output import Job, Report, split_job
 from kubeproof.conformance.cli.progress import progress
 from kubeproof.conformance.report.results import printable
@@ -63,6 +63,7 @@ COUNT = click.IntRange(min=1)
 @click.option("--no-suggestions", is_flag=True, help="Do not search for small changes that fix each violation.")
 @click.option("--verbose", is_flag=True, help="Print every violation in full.")
 @click.option("--jobs", type=COUNT, metavar="N", help="Use N processes. Default: one for each processor.")
+@release_option
 @cluster_option
 @engine_options
 def manifests(
@@ -101,6 +102,7 @@ def manifests(
         invariants, accepted = expectations(Path())
         if project := read_project(Path()):
             wanted.kinds = project.kinds
+            wanted.release = wanted.release or project.release
         invariants += invariants_in_options(always, eventually)
         executor = cluster or processes(jobs or available_processors())
         with _progress() as show:

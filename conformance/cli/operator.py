@@ -11,14 +11,16 @@ from typing import TYPE_CHECKING, Any
 import click
 from click.core import ParameterSource
 
-from kubeproof.conformance.cli.options import cluster_option, engine_options, parse_pattern
+from kubeproof.conformance.cli.options import cluster_option, engine_options, parse_pattern, release_option
 from kubeproof.conformance.cli.output import Job, Report
 from kubeproof.conformance.cli.progress import progress
 from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import PATIENCE_S, Configured, Options, words_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import Result
+from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -49,6 +51,7 @@ def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
         "--jobs", type=click.IntRange(min=1), metavar="N", help="Run N tests at a time. Default: 6 to 12 for each processor."
     )
     @click.option("--resume", is_flag=True, help="Skip the tests that an interrupted run of the same command has passed.")
+    @release_option
     @cluster_option
     @engine_options
     @wraps(command)
@@ -61,12 +64,15 @@ def campaign_options(command: Callable[..., int]) -> Callable[..., int]:
         out: str | None,
         jobs: int | None,
         resume: bool,
+        release: Release | None,
         cluster: Cluster | None,
         **arguments: Any,
     ) -> int:
         if pairs:
             faults = 2
-        return command(options=Options(faults, None, patience, only, replay, out, jobs, cluster, resume), **arguments)
+        return command(
+            options=Options(faults, None, patience, only, replay, out, jobs, cluster, resume, release=release), **arguments
+        )
 
     return with_options
 
@@ -119,6 +125,7 @@ def operator(
         click.echo(f"{plan} accepts {', '.join(groups)}", err=True)
         if not command:
             return 0
+    configured = None
     if not command:
         configured = _configured(plan)
         context = click.get_current_context()
@@ -130,15 +137,27 @@ def operator(
         service_account = service_account or configured.service_account
         stubs = stubs or (*configured.stubs,)
         network = network or configured.network
+    options = _add_releases(options, configured)
     job = _job(plan, command, options._replace(service_account=service_account), network or "loopback", stubs)
     return report.judge(job.kind, [plan], job.judge, job.lines)
 
 
-def configured_job(configured: Configured, out: Path | None, cluster: Cluster | None) -> Job:
+def configured_job(configured: Configured, out: Path | None, cluster: Cluster | None, release: Release | None = None) -> Job:
     """The job of `kubeproof verify` for an entry of `operators`."""
     folder = None if out is None else str(out / re.sub(r"\W+", "-", configured.plan).strip("-"))
     options = Options(configured.faults, configured.service_account, configured.patience, out=folder, cluster=cluster)
+    options = _add_releases(options._replace(release=release), configured)
     return _job(configured.plan, configured.command, options, configured.network, configured.stubs)
+
+
+def _add_releases(options: Options, configured: Configured | None) -> Options:
+    """Add the releases in the repository's configuration. That of an entry counts before the plan's, the general one after it."""
+    from kubeproof.conformance.scenarios.project import read_project
+
+    if configured and configured.release and not options.release:
+        return options._replace(release=read_release(configured.release))
+    project = read_project(Path())
+    return options._replace(default_release=read_release(project.release)) if project else options
 
 
 def _configured(plan: str) -> Configured:

@@ -20,7 +20,9 @@ from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.cli.sarif import write_sarif
 from kubeproof.conformance.report import require_extra, write_report
 from kubeproof.conformance.run.files import replacing
+from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
+from kubeproof.impl.release import SUPPORTED, Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.workers.cluster import Cluster
@@ -142,6 +144,17 @@ def _joined(_context: click.Context, _parameter: click.Parameter, address: str |
     return Cluster(address)
 
 
+def _parse_release(_context: click.Context, _parameter: click.Parameter, text: str | None) -> Release | None:
+    return None if text is None else read_release(text, "--release")
+
+
+release_option = click.option(
+    "--release",
+    metavar="VERSION",
+    callback=_parse_release,
+    shell_complete=completing(lambda: SUPPORTED),
+    help=f"Let the reference behave as this Kubernetes: {SUPPORTED[0]} to {SUPPORTED[-1]}. Default: a mix of them.",
+)
 cluster_option = click.option(
     "--ray", "cluster", metavar="ADDRESS", callback=_joined, help="Distribute the work over a ray cluster: HOST:PORT or `auto`."
 )

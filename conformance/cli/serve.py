@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 import click
 from click.core import ParameterSource
 
+from kubeproof.conformance.cli.options import release_option
 from kubeproof.conformance.report.results import check_lines, printable
 from kubeproof.conformance.run.collector import without_collector
 from kubeproof.conformance.run.extras import how_to_get
@@ -24,6 +25,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict, exit_code
 from kubeproof.conformance.serve import NODES_MAX
 from kubeproof.conformance.serve.process import GARBAGE_THRESHOLDS, raise_limit_of_open_files
+from kubeproof.impl.release import MIXED, Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.etcd.tls import Tls
@@ -49,6 +51,7 @@ MEANINGS = {
         "keep_values",
         "bugs",
         "authorization",
+        "release",
     },
 }
 """The parameters that have a meaning with these options."""
@@ -156,6 +159,7 @@ class _Serve(click.Command):
 )
 @click.option("--client-cert-auth", is_flag=True, help="With --etcd: require client certificates. It needs --trusted-ca-file.")
 @click.option("--allow-unauthenticated", is_flag=True, help="With --etcd: serve other machines without client certificates.")
+@release_option
 @click.pass_context
 def serve(
     context: click.Context,
@@ -186,6 +190,7 @@ def serve(
     trusted_ca_file: str | None,
     client_cert_auth: bool,
     allow_unauthenticated: bool,
+    release: Release | None,
 ) -> int:
     """Serve a small cluster over HTTPS, for kubectl and other clients.
 
@@ -217,7 +222,9 @@ def serve(
     if masters:
         from kubeproof.conformance.systems.kubernetes.simulation.plan import plan_of
 
-        plan = plan_of(masters, nodes, seed, [name for name in chaos.split(",") if name], bugs=bugs, option="--chaos")
+        plan = plan_of(
+            masters, nodes, seed, [name for name in chaos.split(",") if name], bugs=bugs, option="--chaos", release=release
+        )
     if etcd:
         from kubeproof.conformance.serve.etcd.tls import read_tls
 
@@ -240,7 +247,9 @@ def serve(
         click.echo(f"{url} is ready: kubectl --kubeconfig {printable(str(config))} get namespaces")
 
     with configured(config, plugins, Limits()) as configuration:
-        options = server.Options(address, port, kubeconfig, data, concealed_out, complete_out, authorization=authorization)
+        options = server.Options(
+            address, port, kubeconfig, data, concealed_out, complete_out, authorization=authorization, release=release or MIXED
+        )
         options = options._replace(manifests=read_manifests(manifests), webhooks=Destinations.parse(services, networks))
         if not api_only:
             control_plane = partial(components.control_plane, nodes, Random(), configuration, without, rules=rules)

@@ -9,7 +9,7 @@ import click
 from click.core import ParameterSource
 
 from kubeproof.conformance.catalogue import SIMULATIONS, simulation_of
-from kubeproof.conformance.cli.options import cluster_option, engine_options
+from kubeproof.conformance.cli.options import cluster_option, engine_options, release_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import lines_for_people
 from kubeproof.conformance.run.limits import Limits, available_processors
@@ -40,6 +40,7 @@ MISSED = "          this run did not expose the injected bug; other seeds or fau
 @click.option("--option", "options", multiple=True, metavar="NAME[=VALUE]", help="raft: a setting of the members. Repeatable.")
 @click.option("--liveness", is_flag=True, help="raft: at the end, stop all faults and check for progress. Others: always.")
 @click.option("--out", type=click.Path(dir_okay=False), metavar="FILE", help="Write the Run to FILE.")
+@release_option
 @cluster_option
 @engine_options
 @click.pass_context

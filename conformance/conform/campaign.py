@@ -37,6 +37,7 @@ class ComponentCampaign(Campaign):
     """The other order would double the cost, and only changes the turns of components that are not under test."""
 
     def __init__(self, name: str, plan: Plan, subject: Subject, options: Options, limits: Limits) -> None:
+        plan = plan._replace(release=options.choose_release(plan.release))
         self.name = name
         self.subject = subject
         self.hazards = {name: hazard for name, hazard in read_known_hazards(plan).items() if name not in subject.forbidden}
@@ -54,6 +55,8 @@ class ComponentCampaign(Campaign):
             words += ["--forbid", hazard]
         if self.options.patience_s != PATIENCE_S:
             words += ["--patience", f"{self.options.patience_s:g}"]
+        if self.options.release:
+            words += ["--release", self.options.release]
         if subject.has_own_flags:
             words.append("--no-flags")
         if subject.command != (subject.component.executable,):

@@ -5,23 +5,28 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Sequence
 
-from kubeproof.conformance.operators.harness.in_process import AWAITS_OWN_WRITES, REFERENCE, STALE_LISTS
+from kubeproof.conformance.operators.harness.in_process import REFERENCE, RELEASE, STALE_LISTS
 from kubeproof.conformance.operators.harness.replacement import find_node_flags
+from kubeproof.impl.release import MIXED, SUPPORTED, Release
 
 
 def reference_command(
-    replaces: Sequence[str], stale_lists: Collection[str] = (), command: Sequence[str] = (), version: str | None = None
+    replaces: Sequence[str], stale_lists: Collection[str] = (), command: Sequence[str] = (), release: Release = MIXED
 ) -> tuple[str, ...]:
     """Return the command that runs what a plan `replaces`, with the timers that the real `command` gives its node controller.
 
-    Like all components since 1.35 it starts each informer with a consistent watch. The scheduler of 1.34 lists with
-    resourceVersion=0 instead. With the `stale_lists` of its record the reference does so, too, and can get a stale restart.
-    From `version` 1.36 on, controllers wait until their caches have their own writes (StaleControllerConsistency).
+    It starts each informer with a consistent watch, except for the `stale_lists`: the resources that the real component has
+    listed with resourceVersion=0. That depends on its feature gates as well as on its release, so its record decides.
     """
     flags = [f"{flag}={value}" for flag, value in find_node_flags(command).items()]
     if stale_lists:
         flags.append(STALE_LISTS + ",".join(sorted(stale_lists)))
-    minor = re.match(r"v1\.(\d+)", version or "")
-    if minor and int(minor[1]) >= 36:
-        flags.append(AWAITS_OWN_WRITES)
-    return REFERENCE, *replaces, *flags
+    return REFERENCE, *replaces, *flags, RELEASE + release
+
+
+def choose_release(selected: Release, version: str | None) -> Release:
+    """Return the release with which a component is compared: the selected one, or else the nearest to the version in its log."""
+    found = re.match(r"v1\.(\d+)", version or "")
+    if selected is not MIXED or not found:
+        return selected
+    return min(SUPPORTED, key=lambda release: abs(int(release.partition(".")[2]) - int(found[1])))

@@ -7,7 +7,7 @@ from heapq import merge
 
 from kubeproof.conformance.conform.components import find_version
 from kubeproof.conformance.conform.differences import differences
-from kubeproof.conformance.conform.reference import reference_command
+from kubeproof.conformance.conform.reference import choose_release, reference_command
 from kubeproof.conformance.conform.specifications import check_refinement
 from kubeproof.conformance.operators import properties
 from kubeproof.conformance.operators.campaign import is_starved
@@ -49,9 +49,8 @@ class ComponentTester(Tester):
 
     def _compare(self, task: Task, real: Outcome) -> Comparison | None:
         """Run the test on the reference. Returns None if that has no write at which the fault happens."""
-        command = reference_command(
-            self.operator.replaces, real.record.stale_lists, self.operator.command, find_version(real.record)
-        )
+        release = choose_release(self.operator.release, find_version(real.record))
+        command = reference_command(self.operator.replaces, real.record.stale_lists, self.operator.command, release)
         twin = self._run(command, task._replace(test=task.test._replace(startup=frozenset())))
         if happened(twin.record) != task.test.faults:
             return None

@@ -9,8 +9,10 @@ from hashlib import sha256
 from pathlib import Path
 from shlex import quote
 
+from kubeproof.conformance.envtest.kube_apiserver import RELEASE
 from kubeproof.conformance.run.cache import cache_folder
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.release import MIXED, Release
 
 HEAD = "#!/bin/sh\n# Written by kubeproof envtest\n"
 # Before each start, envtest looks for flags in the output of --help. That should not cost a start of Python.
@@ -35,29 +37,29 @@ exit 127
 """
 
 
-def write_assets(folder: Path | None = None) -> Path:
+def write_assets(folder: Path | None = None, release: Release = MIXED) -> Path:
     """Write the scripts, by default into the user's cache, and return the absolute path of their folder. Raises InvalidInput.
 
     Any number of processes may do so concurrently, also while suites run.
     """
-    scripts = _make_scripts()
+    scripts = _make_scripts(release)
     if folder is not None:
         try:
             return _write(scripts, folder.absolute())
         except OSError as error:
             raise InvalidInput(str(folder), None, f"cannot write the folder: {error.strerror}") from None
-    digest = sha256(repr(scripts).encode()).hexdigest()[:16]  # Each installation has its own folder.
+    digest = sha256(repr(scripts).encode()).hexdigest()[:16]  # Each installation and release has its own folder.
     try:
         return _write(scripts, cache_folder("envtest", digest))
     except OSError:  # Containers in CI often have no home directory.
-        return write_assets(Path(tempfile.mkdtemp(prefix="kubeproof-envtest-")))
+        return write_assets(Path(tempfile.mkdtemp(prefix="kubeproof-envtest-")), release)
 
 
-def _make_scripts() -> dict[str, bytes]:
+def _make_scripts(release: Release) -> dict[str, bytes]:
     python_path = os.pathsep.join(map(os.path.abspath, _split_variable("PYTHONPATH")))
     arguments = {
         "etcd": f"-I -S {quote(str(Path(__file__).absolute().with_name('etcd.py')))}",
-        "kube-apiserver": f"-P -m {__package__}.kube_apiserver",
+        "kube-apiserver": f"-P -m {__package__}.kube_apiserver {RELEASE}{release}",
     }
     scripts = {
         name: SERVER.format(name=name, python_path=quote(python_path), python=quote(sys.executable), arguments=words)

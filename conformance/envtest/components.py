@@ -13,6 +13,7 @@ from kubeproof.conformance.serve.handler import Handler
 from kubeproof.conformance.serve.pausing import Pausing
 from kubeproof.impl.cloud import USER_AGENT as CLOUD_CONTROLLER_MANAGER
 from kubeproof.impl.control_plane.names import ACCOUNTS, SCHEDULER
+from kubeproof.impl.release import Release
 
 NODES = 3
 NAMES = {name.removesuffix("-controller"): name for name in ACCOUNTS} | {
@@ -38,10 +39,10 @@ def find_omitted(variable: str, words: Sequence[str]) -> set[str]:
     return omitted
 
 
-def start_components(omitted: set[str], handler: Handler, root_ca: str) -> Components:
+def start_components(omitted: set[str], handler: Handler, root_ca: str, release: Release) -> Components:
     """Start the other components, and let them furnish the cluster."""
     nodes = 0 if CLOUD_CONTROLLER_MANAGER in omitted else NODES
-    starts = control_plane(nodes, Random(), without=omitted, root_ca=root_ca)
+    starts = control_plane(nodes, Random(), without=omitted, root_ca=root_ca, release=release)
     components = Components([partial(Pausing, start, handler) for start in starts], handler, time.time)
     components.converge(syncs=True)
     return components

@@ -1,4 +1,8 @@
-"""What the flags of kube-apiserver 1.36 mean to the reference."""
+"""Translates the flags with which envtest starts kube-apiserver into settings of the reference.
+
+A flag that was silently ignored could let a test pass for the wrong reason. So each one is implemented, is listed as irrelevant,
+or is rejected.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +23,7 @@ from kubeproof.impl.apiserver.admission import DEFAULT_PLUGINS, OPTIONAL_PLUGINS
 from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.settings import DEFAULT_SETTINGS, Settings
 from kubeproof.impl.apiserver.users import AUTHENTICATED, User
+from kubeproof.impl.release import MIXED, Release
 
 IRRELEVANT = (
     # Logs and profiles.
@@ -37,7 +42,6 @@ IRRELEVANT = (
 FIXED = {
     "default-not-ready-toleration-seconds": "300",
     "default-unreachable-toleration-seconds": "300",
-    "emulated-version": "1.36",
     "enable-garbage-collector": "true",
     "goaway-chance": "0",
     "insecure-port": "0",
@@ -69,7 +73,7 @@ class Flags(NamedTuple):
     settings: Settings
 
 
-def read_flags(arguments: Arguments) -> Flags:
+def read_flags(arguments: Arguments, release: Release = MIXED) -> Flags:
     """Read all flags. Raises InvalidInput, also for what the reference does not support."""
     modes = arguments.take_list("authorization-mode") or ["AlwaysAllow"]
     enabled = frozenset(arguments.take_list("enable-admission-plugins"))
@@ -81,11 +85,11 @@ def read_flags(arguments: Arguments) -> Flags:
         allows_anonymous=arguments.take_boolean("anonymous-auth", default=True),
         restricts_nodes="Node" in modes or OF_NODES in enabled,
         compaction_s=_read_seconds(arguments, "etcd-compaction-interval", COMPACTION_S),
-        settings=_read_settings(arguments, enabled),
+        settings=_read_settings(arguments, enabled)._replace(release=release),
         tls=_find_tls_files(arguments),
     )
-    _check_feature_gates(arguments)
-    arguments.require_no_others(IRRELEVANT, FIXED)
+    _check_feature_gates(arguments, release)
+    arguments.require_no_others(IRRELEVANT, FIXED | {"emulated-version": release.api.value})
     _check_tls_files(arguments, flags.tls)
     return flags
 
@@ -164,11 +168,10 @@ def _check_plugins(arguments: Arguments, enabled: frozenset[str], disabled: froz
         raise arguments.invalid("enable-admission-plugins", f"{both[0]} is also in --disable-admission-plugins")
 
 
-def _check_feature_gates(arguments: Arguments) -> None:
+def _check_feature_gates(arguments: Arguments, release: Release) -> None:
     values = dict(item.removeprefix("kube:").partition("=")[::2] for item in arguments.take_list("feature-gates"))
     for gate, value in values.items():
-        supported = feature_gates.ENABLED if arguments.parse_boolean("feature-gates", value) else feature_gates.DISABLED
-        if gate not in supported.split():
+        if arguments.parse_boolean("feature-gates", value) not in feature_gates.find_supported_values(gate, release):
             raise arguments.unsupported("feature-gates", f"{gate}={value}", gate)
 
 

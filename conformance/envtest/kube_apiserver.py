@@ -9,8 +9,11 @@ from contextlib import suppress
 
 from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.release import MIXED, Release
 
 INVALID_USE = 3
+RELEASE = "--kubeproof-release="
+"""The script puts this before the flags of the suite."""
 INTERNAL_ERROR = 4
 
 
@@ -18,15 +21,17 @@ def main(words: list[str]) -> int:
     """Serve, and return the exit code."""
     suite = os.getppid()
     gc.disable()  # Imports and the first objects make no garbage.
+    release = MIXED
+    if words and words[0].startswith(RELEASE):
+        release = Release(words[0].removeprefix(RELEASE))
+        words = words[1:]
     if words == ["--version"]:
-        from kubeproof.impl.apiserver.discovery import VERSION
-
-        print("Kubernetes", VERSION["gitVersion"])
+        print("Kubernetes", release.git_version)
         return 0
     from kubeproof.conformance.envtest.server import serve
 
     try:
-        serve(words, suite)
+        serve(words, suite, release)
     except InvalidInput as error:
         _report(f"kubeproof envtest: {error}\n", suite)
         return INVALID_USE

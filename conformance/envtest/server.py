@@ -24,16 +24,17 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_event
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.release import Release
 
 CONTROLLERS = "KUBEPROOF_ENVTEST_CONTROLLERS"
 WEBHOOK_NETWORKS = "KUBEPROOF_ENVTEST_WEBHOOK_NETWORKS"
 POLL_S = 1
 
 
-def serve(words: Sequence[str], suite: int) -> None:
+def serve(words: Sequence[str], suite: int, release: Release) -> None:
     """Serve until SIGTERM, or until the parent process `suite` has exited. Raises InvalidInput."""
     ignored = _split_variable(IGNORE)
-    flags = read_flags(Arguments("kube-apiserver", words, ignored))
+    flags = read_flags(Arguments("kube-apiserver", words, ignored), release)
     raise_limit_of_open_files()
     with closing(open_store(flags.etcd_url, ignored)) as journal:
         _serve_store(flags, journal, suite)
@@ -55,7 +56,8 @@ def _serve_store(flags: Flags, journal: Journal, suite: int) -> None:
         from kubeproof.conformance.serve.pod_streams import PodStreams
         from kubeproof.impl.node.stand_in import StandIn
 
-        tasks.append(start_components(find_omitted(CONTROLLERS, words), handler, flags.tls.certificate.read_text()).run)
+        root_ca = flags.tls.certificate.read_text()
+        tasks.append(start_components(find_omitted(CONTROLLERS, words), handler, root_ca, flags.settings.release).run)
         streams = PodStreams(StandIn(()), alone.handle)
 
     async def background() -> None:

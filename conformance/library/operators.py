@@ -11,6 +11,7 @@ from kubeproof.conformance.operators.harness.surroundings import Surroundings
 from kubeproof.conformance.operators.options import PATIENCE_S, Options, words_of
 from kubeproof.conformance.report.operators import operator_lines
 from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 
 
@@ -27,6 +28,7 @@ def operator(
     replay: str | None = None,
     out: str | os.PathLike[str] | None = None,
     jobs: int | None = None,
+    release: GivenRelease = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
 ) -> Tested:
@@ -44,4 +46,6 @@ def operator(
         raise InvalidInput("only", None, f"expected a regular expression: {error}") from None
     options = Options(faults, service_account, patience_s, pattern, replay, None if out is None else os.fspath(out), jobs)
     options = options._replace(surroundings=Surroundings.parse(network, stubs))
+    if release is not None:
+        options = options._replace(release=read_release(release))
     return outcome(Tested, check_operator(os.fspath(plan), words, options, Limits(time_limit_s, memory_limit_mb)), operator_lines)

@@ -12,6 +12,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from kubeproof.conformance.library.functions import check
+from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.serve import NODES_MAX
 
@@ -30,6 +31,7 @@ def serve(
     authorization: Authorization = "RBAC",
     services: Iterable[str] = (),
     out: File | None = None,
+    release: GivenRelease = None,
 ) -> Iterator[Cluster]:
     """Run a cluster in a thread during a `with` block, with the manifests of some files and folders.
 
@@ -55,6 +57,7 @@ def serve(
         out=None if out is None else os.fspath(out),
         components=partial(control_plane, nodes, Random(), rules=rules),
         authorization=authorization,
+        release=read_release(release),
         webhooks=Destinations.parse([services] if isinstance(services, str) else [*services], ()),
         stand_in=StandIn(rules),
         manifests=read_manifests([os.fspath(each) for each in apply]),

@@ -26,6 +26,7 @@ from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.operators.tester import Outcome, Task, Tester
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
+from kubeproof.impl.release import MIXED
 
 SAMPLES_MAX = 24
 
@@ -34,6 +35,7 @@ class OperatorCampaign(Campaign):
     """Runs the tests of an operator."""
 
     def __init__(self, plan: Plan, command: Sequence[str], options: Options, limits: Limits) -> None:
+        plan = plan._replace(release=options.choose_release(plan.release))
         operator = plan.operator(command, options.service_account)._replace(surroundings=options.surroundings)
         super().__init__(plan, Tester(operator, plan.invariants, plan.accepted, has_pairs=options.has_pairs), options, limits)
         self._controlled: set[tuple[int | None, bool]] = set()
@@ -47,6 +49,8 @@ class OperatorCampaign(Campaign):
             words += ["--service-account", options.service_account]
         if options.patience_s != PATIENCE_S:
             words += ["--patience", f"{options.patience_s:g}"]
+        if self.operator.release is not MIXED:
+            words += ["--release", self.operator.release]
         return [*words, *options.surroundings.as_arguments(), "--", *self.operator.command]
 
     def list_doubts(self) -> list[Finding]:

@@ -15,8 +15,10 @@ from typing import NamedTuple
 import msgspec
 
 from kubeproof.conformance.operators.harness.surroundings import Network, Surroundings
+from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers.executor import Executor
+from kubeproof.impl.release import MIXED, Release
 
 PATIENCE_S = 5.0
 
@@ -31,6 +33,7 @@ class Configured(msgspec.Struct, forbid_unknown_fields=True):
     patience: float = PATIENCE_S
     network: Network = "loopback"
     stubs: list[str] = []
+    release: GivenRelease = None
 
 
 def words_of(command: str | Sequence[str | os.PathLike[str]]) -> list[str]:
@@ -55,11 +58,19 @@ class Options(NamedTuple):
     resume: bool = False
     progress: Callable[[str], None] | None = None
     surroundings: Surroundings = Surroundings()
+    release: Release | None = None
+    """It takes the place of the plan's."""
+    default_release: Release = MIXED
+    """The release of a plan that names none."""
 
     @property
     def has_pairs(self) -> bool:
         """Whether tests with two faults are wanted."""
         return self.faults > 1 or " + " in (self.replay or "")
+
+    def choose_release(self, of_plan: Release | None) -> Release:
+        """Return the release of the cluster in which a plan runs."""
+        return self.release or of_plan or self.default_release
 
     def require_valid(self) -> None:
         """Raise InvalidInput for a value that is out of range."""

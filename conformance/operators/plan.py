@@ -28,8 +28,9 @@ from kubeproof.impl.apiserver.registry.kinds import KINDS
 from kubeproof.impl.apiserver.strategy import Kind, Object
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
 from kubeproof.impl.node.stand_in import Rule
+from kubeproof.impl.release import MIXED, Release
 
-KEYS = ("setup", "environment", "nodes", "images", "steps", "invariants", "accept", "replaces", "hazards")
+KEYS = ("setup", "environment", "nodes", "images", "steps", "invariants", "accept", "replaces", "hazards", "release")
 VERBS = get_args(Verb)
 POLICIES = ("Background", "Foreground", "Orphan")
 NODES_MAX = 50
@@ -64,11 +65,21 @@ class Plan(NamedTuple):
     replaces: tuple[str, ...] = ()
     """As in an Operator."""
     hazards: Mapping[str, Hazard] = {}
+    release: Release | None = None
 
     def operator(self, command: Sequence[str], service_account: str | None = None) -> Operator:
         """Return what all tests of a command share."""
         return Operator(
-            (*command,), self.setup, self.steps, self.environment, service_account, self.nodes, self.images, None, self.replaces
+            (*command,),
+            self.setup,
+            self.steps,
+            self.environment,
+            service_account,
+            self.nodes,
+            self.images,
+            None,
+            self.replaces,
+            release=self.release or MIXED,
         )
 
 
@@ -130,7 +141,14 @@ class _Reader(NamedTuple):
             frozenset(self.group(field, item) for field, item in self.items(value, "accept")),
             self.read_replaced(self.items(value, "replaces")),
             self.read_hazards(value.get("hazards")),
+            self.read_release(value.get("release")),
         )
+
+    def read_release(self, value: Any) -> Release | None:
+        try:
+            return None if value is None else Release.parse(value)
+        except ValueError as error:
+            raise self.invalid(("release",), str(error)) from None
 
     def invalid(self, field: Field, problem: str) -> InvalidInput:
         path = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in field).removeprefix(".")

@@ -69,7 +69,7 @@ def _normalize(value: Any, type_: inspect.Type, keys: Keys) -> Any:
     expected = " or ".join(dict.fromkeys(name for name in names if name != "nothing"))
     if isinstance(value, float):
         expected = expected.replace("a number", "a whole number")
-    raise _reject(keys, f"expected {expected}, got {_format_value(value)}")
+    raise reject_key(keys, f"expected {expected}, got {_format_value(value)}")
 
 
 def _list_alternatives(type_: inspect.Type) -> tuple[inspect.Type, ...]:
@@ -92,14 +92,14 @@ def _normalize_content(value: Any, type_: inspect.Type, keys: Keys) -> Any:
     """Check the range of a value that has the right type, or the values inside it."""
     match type_:
         case inspect.EnumType(cls=members) if value not in (names := [member.value for member in members]):
-            raise _reject(keys, unknown_value(value, names))
+            raise reject_key(keys, unknown_value(value, names))
         case inspect.LiteralType() if value not in type_.values:
-            raise _reject(keys, unknown_value(value, map(str, type_.values)))
+            raise reject_key(keys, unknown_value(value, map(str, type_.values)))
         case inspect.IntType(ge=int(least)) if value < least:
-            raise _reject(keys, f"expected at least {least}, got {value}")
+            raise reject_key(keys, f"expected at least {least}, got {value}")
         case inspect.Metadata(type=inspect.StrType(pattern=str(pattern)), extra_json_schema={"description": description}):
             if not re.search(pattern, value):
-                raise _reject(keys, f"expected {description}, got {_format_value(value)}")
+                raise reject_key(keys, f"expected {description}, got {_format_value(value)}")
         case inspect.ListType():
             return [_normalize(item, type_.item_type, (*keys, position)) for position, item in enumerate(value)]
         case inspect.DictType():
@@ -116,11 +116,11 @@ def _normalize_table(table: Mapping[str, Any], type_: inspect.StructType, keys: 
     normalized = {}
     for key, value in table.items():
         if key not in fields:
-            raise _reject((*keys, str(key)), unknown_key(str(key), fields))
+            raise reject_key((*keys, str(key)), unknown_key(str(key), fields))
         normalized[key] = _normalize(value, fields[key].type, (*keys, key))
     for key, field in fields.items():
         if field.required and key not in table:
-            raise _reject(keys, f"expected the key {key}, there is none")
+            raise reject_key(keys, f"expected the key {key}, there is none")
     return normalized
 
 
@@ -128,7 +128,8 @@ def _format_value(value: Any) -> str:
     return "nothing" if value is None else repr(value)[:SHOWN]
 
 
-def _reject(keys: Keys, problem: str) -> InvalidKey:
+def reject_key(keys: Keys, problem: str) -> InvalidKey:
+    """Return the error for the key at a path."""
     path = "".join(f"[{key}]" if isinstance(key, int) else f".{key}" for key in keys)
     error = InvalidKey(path.removeprefix("."), None, problem)
     error.keys = keys

@@ -12,12 +12,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import msgspec
 
 from kubeproof.conformance.operators.options import Configured
-from kubeproof.conformance.run.configuration import InvalidKey, convert
+from kubeproof.conformance.run.configuration import InvalidKey, convert, reject_key
 from kubeproof.conformance.run.files import read_small
+from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.scenarios.toml_lines import find_line
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 from kubeproof.conformance.systems.kubernetes.manifests.settings import Accept, Settings
+from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.systems.kubernetes.invariants import Invariant
@@ -63,6 +65,8 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
     accept: list[Accept] = []
     kinds: list[Description] = []
     operators: list[Configured] = []
+    release: GivenRelease = None
+    """The release of Kubernetes for all manifests, scenarios and operators that name none themselves."""
 
 
 class Subject(NamedTuple):
@@ -73,6 +77,7 @@ class Subject(NamedTuple):
     name: str
     node: str | None = None
     refines: tuple[str, ...] = ()
+    settings: tuple[str, ...] = ()
 
 
 def read_project(folder: Path) -> Project | None:
@@ -85,11 +90,25 @@ def read_project(folder: Path) -> Project | None:
     if table is None:
         return None
     try:
-        return convert(table, Project)
+        project = convert(table, Project)
+        _check_releases(project)
     except InvalidKey as error:
         path = folder / (FILE if own is None else OWN_FILE)
         heading = () if table is own else ("tool", "kubeproof")
         raise InvalidInput(str(path), find_line(_text(path), (*heading, *error.keys)), error.describe()) from None
+    return project
+
+
+def _check_releases(project: Project) -> None:
+    """Raise InvalidKey for an unsupported release, before any entry has run."""
+    given: dict[tuple[str | int, ...], GivenRelease] = {(): project.release}
+    given |= {("manifests", index): entry.release for index, entry in enumerate(project.manifests) if not isinstance(entry, str)}
+    given |= {("operators", index): entry.release for index, entry in enumerate(project.operators)}
+    for keys, release in given.items():
+        try:
+            read_release(release)
+        except InvalidInput as error:
+            raise reject_key((*keys, "release"), error.args[-1]) from None
 
 
 def find_configuration(folder: Path) -> Path | None:
@@ -145,7 +164,7 @@ def expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]
     return read_invariants(project.invariants, str(path), line_of), accepted
 
 
-def manifests_of(project: Project, folder: Path) -> Iterator[Settings]:
+def manifests_of(project: Project, folder: Path, release: Release | None = None) -> Iterator[Settings]:
     """The manifests that the table names. The files of one pattern belong together."""
     for each in project.manifests:
         settings = Settings(files=[each]) if isinstance(each, str) else each
@@ -154,6 +173,7 @@ def manifests_of(project: Project, folder: Path) -> Iterator[Settings]:
             files=[*_files(settings.files, folder)],
             deployed=[*_files(settings.deployed, folder)],
             kinds=[*settings.kinds, *project.kinds],
+            release=release or settings.release or project.release,
         )
 
 
@@ -162,16 +182,30 @@ def specifications_of(project: Project, folder: Path) -> Iterator[str]:
     return _files(project.prove, folder)
 
 
-def subjects(project: Project, folder: Path) -> Iterator[Subject]:
+def subjects(project: Project, folder: Path, release: Release | None = None) -> Iterator[Subject]:
     """Everything that the table names. A pattern without any file stays as it is: judging it reports what is missing."""
     for kind, patterns in (("check", project.check), ("replay", project.replay), ("exploration", project.explore)):
         for name in _files(patterns, folder):
-            yield Subject(kind, name)
+            settings = _choose_release(name, release, project.release) if kind == "exploration" else ()
+            yield Subject(kind, name, settings=settings)
     for each in project.models:
         yield Subject("model", each) if isinstance(each, str) else Subject("model", each.model, refines=tuple(each.refines))
     for node in project.nodes:
         for name in _files(node.scenarios, folder):
             yield Subject("exploration", name, node.command)
+
+
+def _choose_release(name: str, selected: Release | None, default: GivenRelease) -> tuple[str, ...]:
+    """Return the settings that give a scenario of Kubernetes the release of the command line, or else the repository's."""
+    if not (selected or default):
+        return ()
+    from kubeproof.conformance.scenarios.scenario import load, select_release
+
+    with suppress(InvalidInput):  # Its exploration reports that.
+        scenario = load(name)
+        if scenario.find_release() and (selected or scenario.release is None):
+            return select_release(selected or default)
+    return ()
 
 
 def _files(patterns: Iterable[str], folder: Path) -> Iterator[str]:

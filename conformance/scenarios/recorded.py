@@ -17,6 +17,7 @@ from kubeproof.conformance.explore.system import Action, Model, Narrated
 from kubeproof.conformance.nodes.catalogue import require_no_program
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.ndjson import explained
+from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.run import Event, Header, LineSink, write_run
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.own_model import OwnModel, is_own
@@ -45,6 +46,7 @@ class Options(msgspec.Struct, forbid_unknown_fields=True):
     node_options: dict[str, bool | int | str] | msgspec.UnsetType = msgspec.UNSET
     refines: list[str] | msgspec.UnsetType = msgspec.UNSET
     """The specification with the goal that the path misses."""
+    release: GivenRelease | msgspec.UnsetType = msgspec.UNSET
 
 
 def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Way, refines: Sequence[str] = ()) -> None:
@@ -54,6 +56,7 @@ def write(file: LineSink, source: str, scenario: Scenario, model: Model, way: Wa
     options.forbid = scenario.forbid or msgspec.UNSET
     options.node_options = scenario.node_options or msgspec.UNSET
     options.refines = [*refines] or msgspec.UNSET
+    options.release = scenario.release or msgspec.UNSET
     header = Header(system=scenario.system, source=source, options=msgspec.to_builtins(options))
     write_run(file, header, _events(model, way))
 
@@ -86,6 +89,7 @@ def scenario_of(header: Header, node: str | None = None, own: OwnModel | None = 
         refines=options.refines or [],
         forbid=options.forbid or [],
         node_options=options.node_options or {},
+        release=options.release or None,
     )
     return checked("options", scenario), options.way
 

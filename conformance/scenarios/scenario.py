@@ -9,15 +9,17 @@ from pathlib import Path
 
 import msgspec
 
-from kubeproof.conformance.catalogue import MAPS, MODELS, model_of, module_file, subject_of_bug
+from kubeproof.conformance.catalogue import MAPS, MODELS, OF_KUBERNETES, model_of, module_file, subject_of_bug
 from kubeproof.conformance.explore.system import Model
 from kubeproof.conformance.nodes.catalogue import NAMES, digests, require_no_program
 from kubeproof.conformance.run.configuration import convert
 from kubeproof.conformance.run.files import read_small
 from kubeproof.conformance.run.names import UnknownName, similar, unknown_key, unknown_value
+from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.reading import located, parse
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import find_ids, translate_id
+from kubeproof.impl.release import Release
 
 FOLDER = Path(__file__).parent
 QUICK, FULL, BUGS = GROUPS = ("quick", "full", "bugs")
@@ -26,6 +28,8 @@ SIZE_MAX = 64
 BYTES_MAX = 1 << 16
 """The limit of sizes in bytes, whose names end in `_bytes`."""
 FILE_BYTES_MAX = 1 << 20
+RELEASE = "release="
+"""The setting for which `--release` stands."""
 OF_NODE = "node."
 """In `--set` and in a control, this prefix marks an option of the node."""
 
@@ -75,6 +79,12 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     refines: list[str] = []
     forbid: list[str] = []
     node_options: dict[str, bool | int | str] = {}
+    release: GivenRelease = None
+    """The release of Kubernetes, for the systems in which the reference stands in for it."""
+
+    def find_release(self) -> Release | None:
+        """Return the release that is explored, or None if the system is not Kubernetes. Raises InvalidInput."""
+        return read_release(self.release) if self.system in OF_KUBERNETES else None
 
     def pinned(self) -> int | None:
         """Return the number of states that is pinned for this size."""
@@ -105,6 +115,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
             "node": self.node,
             "leaves_out": _omit_goals(self.leaves_out),
             "node_options": self.node_options,
+            "release": self.find_release(),
         }
         model = self.maker()(**self.size, **self.options, **{name: value for name, value in others.items() if value})
         hazards = _omit_goals(self.forbid)
@@ -117,7 +128,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
     def identity(self) -> tuple[object, ...]:
         """Return everything that local steps depend on, except code in Python."""
         programs = () if self.node is None else digests(self.node)
-        return self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs
+        return self.system, self.size, self.options, self.bugs, self.node, self.node_options, programs, self.release
 
     def control(self) -> Scenario:
         """Return the same scenario without the bug."""
@@ -268,9 +279,16 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
         if spec not in MAPS:
             raise InvalidInput(f"refines[{position}]", None, unknown_value(spec, MAPS))
     ranges = {key: _range(scenario, key, default) for key, default in sizes.items()} if type(scenario) is Scenario else {}
+    if scenario.release is not None:
+        scenario.release = _check_release(scenario, scenario.release, "release")
     for setting in settings:
         if setting.startswith(OF_NODE):
             _set_of_node(scenario, setting)
+        elif setting.startswith(RELEASE) and "release" not in {**sizes, **options}:  # A custom model may have its own.
+            release = _check_release(scenario, setting.removeprefix(RELEASE), "--release")
+            if release != scenario.find_release():
+                scenario.distinct = []
+            scenario.release = release
         else:
             _set(scenario, setting, options, choices, ranges)
     for key, (least, most) in ranges.items():
@@ -284,6 +302,17 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     if "node" in known and scenario.node is None:
         raise InvalidInput("node", None, f"expected one of {', '.join(NAMES)}, or --node with a command")
     return scenario
+
+
+def _check_release(scenario: Scenario, given: GivenRelease, where: str) -> str:
+    if scenario.system not in OF_KUBERNETES:
+        raise InvalidInput(where, None, f"expected none for the system {scenario.system}, which has no release of Kubernetes")
+    return read_release(given, where).value
+
+
+def select_release(release: GivenRelease) -> tuple[str, ...]:
+    """Return the settings that select a release in place of a scenario's own; none for None."""
+    return () if release is None else (f"{RELEASE}{release}",)
 
 
 def _range(scenario: Scenario, key: str, default: int) -> tuple[int, int]:

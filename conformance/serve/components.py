@@ -18,6 +18,7 @@ from kubeproof.impl.controllers.template_hash import Hashed, keep
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.node.machine import Machine
 from kubeproof.impl.node.stand_in import Rule, StandIn
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 
 PERIOD_S = 1
@@ -34,6 +35,7 @@ def control_plane(
     hashed: Hashed = keep,
     is_reversed: bool = False,
     cloud: Cloud | None = None,
+    release: Release = MIXED,
 ) -> tuple[Start, ...]:
     """The controllers, the scheduler, a kubelet for each node, and a `cloud` in which the nodes are instances.
 
@@ -45,10 +47,18 @@ def control_plane(
     for machine in found:
         machine.behaviours = StandIn(rules).behaviour
         machine.writes_events = True
+        machine.kubelet_version = release.git_version
     options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo, hashed=hashed)
     cloud = cloud or cloud_of(found)
     masters = master(
-        cloud, random.choice, configuration, options=options, is_complete=True, is_reversed=is_reversed, without=without
+        cloud,
+        random.choice,
+        configuration,
+        options=options,
+        is_complete=True,
+        is_reversed=is_reversed,
+        without=without,
+        release=release,
     )
     starts = [each.start for each in masters if each.lease not in without]
     starts += [partial(Kubelet, each) for each in found]

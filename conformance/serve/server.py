@@ -32,8 +32,10 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver import run_event
 from kubeproof.conformance.systems.kubernetes.host.libraries import LIBRARIES
 from kubeproof.impl.apiserver.access import Access, Authorization, digest
 from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.process import Start
 from kubeproof.impl.node.stand_in import StandIn
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.store import Server
 
 SEED_BITS = 53
@@ -44,7 +46,7 @@ class Options(NamedTuple):
     """`port` 0 is any free one. Without `data` the store is in memory.
 
     `out` is the file for a Run without confidential values, and `complete_out` for one with them. `components` returns what
-    runs beside the API server, given `root_ca` and `hashed` (components.py). `stand_in` responds to `logs` and `exec`.
+    runs beside the API server, given `root_ca`, `hashed` and `release`. `stand_in` responds to `logs` and `exec`.
     `manifests` are applied before the server is ready.
     """
 
@@ -59,6 +61,7 @@ class Options(NamedTuple):
     stand_in: StandIn | None = None
     manifests: Sequence[Manifest] = ()
     webhooks: Destinations = Destinations()
+    release: Release = MIXED
 
 
 def serve(options: Options, ready: Callable[[str, Path], None]) -> None:
@@ -82,8 +85,10 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         token = token_urlsafe(32)
         access = Access(options.authorization, digest(token))
         start = run_events.Options(seed=seed, time=clock.time, revision=store.store.revision, **access._asdict())
+        if options.release is not MIXED:
+            start.release = options.release
         recording = Recording(output, start)
-        alone = Alone(clock, Random(seed), store, libraries=LIBRARIES, access=access)
+        alone = Alone(clock, Random(seed), store, libraries=LIBRARIES, access=access, settings=Settings(release=options.release))
         save = journal.sync if journal else _nothing
         save()
         handler = Handler(alone, clock, save, recording, options.webhooks)
@@ -92,7 +97,7 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         kubeconfig = Path(options.kubeconfig or folder / "kubeconfig")
         write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token)
 
-        starts = options.components(root_ca=identity.certificate.decode(), hashed=hashed)
+        starts = options.components(root_ca=identity.certificate.decode(), hashed=hashed, release=options.release)
         components = Components([partial(Pausing, each, handler) for each in starts], handler, time.time)
         components.converge(syncs=True)
         for manifest in options.manifests:

@@ -9,7 +9,7 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.errors import ApiError, bad_request, invalid_value
 from kubeproof.impl.apiserver.messages import Request
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.schema import NotDecodable, decode, parse, parse_protobuf
+from kubeproof.impl.apiserver.schema import NotDecodable, decode, drop_gated_fields, parse, parse_protobuf, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
 
 JSON, PROTOBUF = "application/json", "application/vnd.kubernetes.protobuf"
@@ -93,12 +93,15 @@ def decoded(value: Any, kind: Kind, context: Context) -> Object:
         raise NotDecodable("expected an object")
     if value.get("apiVersion") != kind.api_version or (value.get("kind") != kind.name and not kind.strategy.is_custom):
         raise NotDecodable(f"no kind {value.get('kind')!r} is registered for version {value.get('apiVersion')!r}")
+    release = context.settings.release
+    drop_gated_fields(value, type_of(kind.api_version, kind.name), release)
     value, problems = decode(value, kind.api_version, kind.name)
     problems += [f'unknown field "{path}"' for path in kind.strategy.prune(value)]
     validate_fields(problems, context)
     if not kind.namespaced:
         value["metadata"].pop("namespace", None)
     kind.strategy.default(value)
+    kind.strategy.adapt(value, release)
     return kind.strategy.stored(value)
 
 

@@ -55,7 +55,7 @@ def _restore_roles(server: ApiServer, context: Context) -> Operation[None]:
     from kubeproof.impl.apiserver.authorization import built_in
 
     kinds = {kind.name: kind for kind in ROLES}
-    for value in built_in.objects():
+    for value in built_in.objects(server.settings.release):
         kind, name, namespace = kinds[value["kind"]], value["metadata"]["name"], value["metadata"].get("namespace", "")
         path = f"/apis/{kind.api_version}{namespace and f'/namespaces/{namespace}'}/{kind.plural}"
         present = server.caches.get(Target(kind, namespace, name).key)

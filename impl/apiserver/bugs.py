@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from kubeproof.impl.bugs import bug, bugs_of
+from kubeproof.impl.bugs import bug, bugs_of, switch_on_released
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,8 +87,8 @@ class Bugs:
 
 
 NO_BUGS = Bugs()
-AS_RELEASED = Bugs(failed_creations_stay_counted=True)
-"""The bugs that Kubernetes 1.36 has, as far as clients of a single server can see them."""
+AS_RELEASED = switch_on_released(Bugs)
+"""The bugs that Kubernetes has (impl/release.py)."""
 
 KNOWN_BUGS = bugs_of(Bugs)
 """Every switch of Bugs by name, with its Bug."""

@@ -18,23 +18,8 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.representation import accepted
 from kubeproof.impl.apiserver.routes import require_valid_timeout
 from kubeproof.impl.apiserver.strategy import Kind, Object
+from kubeproof.impl.release import MIXED, Release
 
-VERSION = {
-    "major": "1",
-    "minor": "36",
-    "emulationMajor": "1",
-    "emulationMinor": "36",
-    "minCompatibilityMajor": "1",
-    "minCompatibilityMinor": "35",
-    "gitVersion": "v1.36.3",
-    "gitCommit": "",
-    "gitTreeState": "",
-    "buildDate": "1970-01-01T00:00:00Z",
-    "goVersion": "",
-    "compiler": "kubeproof",
-    "platform": "linux/amd64",
-}
-"""The Kubernetes that the server answers like. Generated clients require the fields about its build, too."""
 OPENAPI_PROTOBUF = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 HEALTH = frozenset(f"/{probe}{check}" for probe in ("healthz", "livez", "readyz") for check in ("", "/etcd", "/log", "/ping"))
 ORDER = (
@@ -85,12 +70,13 @@ SUBRESOURCES = {
 class Discovery:
     """Answers requests that are not about objects. The documents are made from the registry."""
 
-    def __init__(self, kinds: Iterable[Kind]) -> None:
+    def __init__(self, kinds: Iterable[Kind], release: Release = MIXED) -> None:
+        self._release = release
         rank = {group: number for number, group in enumerate(ORDER)}
         self._groups: dict[str, dict[str, list[Kind]]] = {}
         for kind in sorted(kinds, key=lambda kind: (rank.get(kind.group, len(rank)), _age(kind.version), kind.plural)):
             self._groups.setdefault(kind.group, {}).setdefault(kind.version, []).append(kind)
-        self._openapi = openapi.Documents(self._groups)
+        self._openapi = openapi.Documents(self._groups, release)
 
     def answer(self, request: Request) -> Response | None:
         """The response to a request, or None if it is about objects. Raises ApiError."""
@@ -128,7 +114,7 @@ class Discovery:
             case ["apis", group, version] if version in self._groups.get(group, ()):
                 return Response(200, self._resources(group, version))
             case ["version"]:
-                return Response(200, VERSION)
+                return Response(200, _describe_version(self._release))
             case ["openapi", "v2"] if OPENAPI_PROTOBUF in request.headers.get("accept", "").replace("@", "."):
                 return _tagged(self._openapi.v2_protobuf, request, OPENAPI_PROTOBUF)
             case ["openapi", "v2"]:
@@ -156,6 +142,26 @@ class Discovery:
             ]
             items.append({"metadata": {"name": group} if group else {}, "versions": versions})
         return {"kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items}
+
+
+def _describe_version(release: Release) -> Object:
+    """Return the document at /version. Generated clients require the fields about the build, too."""
+    major, minor = release.api.split(".")
+    return {
+        "major": major,
+        "minor": minor,
+        "emulationMajor": major,
+        "emulationMinor": minor,
+        "minCompatibilityMajor": major,
+        "minCompatibilityMinor": str(int(minor) - 1),
+        "gitVersion": release.git_version,
+        "gitCommit": "",
+        "gitTreeState": "",
+        "buildDate": "1970-01-01T00:00:00Z",
+        "goVersion": "",
+        "compiler": "kubeproof",
+        "platform": "linux/amd64",
+    }
 
 
 def _wants_everything(request: Request) -> bool:

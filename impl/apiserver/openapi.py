@@ -18,6 +18,7 @@ from kubeproof.impl.apiserver.openapi_schemas import PREFIX, Schema, common_fiel
 from kubeproof.impl.apiserver.openapi_v2 import swagger
 from kubeproof.impl.apiserver.schema import type_named, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
+from kubeproof.impl.release import Release
 
 METADATA = ("meta.v1.ObjectMeta", "meta.v1.ListMeta")
 JSON = "application/json"
@@ -36,7 +37,8 @@ OBJECT = {"get": "get", "put": "put", "patch": "patch", "delete": "delete"}
 class Documents:
     """The documents about the kinds of each version of each group."""
 
-    def __init__(self, groups: Mapping[str, Mapping[str, Iterable[Kind]]]) -> None:
+    def __init__(self, groups: Mapping[str, Mapping[str, Iterable[Kind]]], release: Release) -> None:
+        self._release = release
         self._kinds = {
             f"apis/{group}/{version}" if group else f"api/{version}": [*kinds]
             for group, versions in groups.items()
@@ -47,7 +49,7 @@ class Documents:
         """The document at a path below /openapi/v3, or the index of all. None if there is none."""
         if not path:
             return {"paths": self._index}
-        return _document(path, self._kinds[path]) if path in self._kinds else None
+        return _document(path, self._kinds[path], self._release) if path in self._kinds else None
 
     @cached_property
     def v2_json(self) -> bytes:
@@ -60,29 +62,32 @@ class Documents:
         return as_protobuf(self._v2())
 
     def _v2(self) -> Object:
-        return swagger(_document(path, kinds, is_v2=True) for path, kinds in self._kinds.items())
+        return swagger(_document(path, kinds, self._release, is_v2=True) for path, kinds in self._kinds.items())
 
     @cached_property
     def _index(self) -> Object:
         """Clients keep a document as long as its address is the same."""
         return {
-            path: {"serverRelativeURL": f"/openapi/v3/{path}?hash={_hash(path, kinds)}"} for path, kinds in self._kinds.items()
+            path: {"serverRelativeURL": f"/openapi/v3/{path}?hash={_hash(path, kinds, self._release)}"}
+            for path, kinds in self._kinds.items()
         }
 
 
-def _hash(path: str, kinds: list[Kind]) -> str:
-    return _hash_of_built_in(path, tuple(kinds)) if not any(kind.strategy.is_custom for kind in kinds) else _digest(path, kinds)
+def _hash(path: str, kinds: list[Kind], release: Release) -> str:
+    if any(kind.strategy.is_custom for kind in kinds):
+        return _digest(path, kinds, release)
+    return _hash_of_built_in(path, tuple(kinds), release)
 
 
-def _digest(path: str, kinds: Iterable[Kind]) -> str:
-    return sha256(json.dumps(_document(path, [*kinds])).encode()).hexdigest().upper()
+def _digest(path: str, kinds: Iterable[Kind], release: Release) -> str:
+    return sha256(json.dumps(_document(path, [*kinds], release)).encode()).hexdigest().upper()
 
 
 _hash_of_built_in = cache(_digest)
 """kubectl reads the index after each new definition, which leaves these documents as they are."""
 
 
-def _document(path: str, kinds: list[Kind], *, is_v2: bool = False) -> Object:
+def _document(path: str, kinds: list[Kind], release: Release, *, is_v2: bool = False) -> Object:
     types = [(kind, type_of(kind.api_version, kind.name)) for kind in kinds]
     schemas = components(each for _, type_ in types for each in ([type_] if type_ else map(type_named, METADATA)))
     addresses: Object = {}
@@ -97,7 +102,7 @@ def _document(path: str, kinds: list[Kind], *, is_v2: bool = False) -> Object:
         addresses[collection] = _operations(kind, name, COLLECTION if is_stored else {"post": "post"})
         if is_stored:
             addresses[f"{collection}/{{name}}"] = _operations(kind, name, OBJECT)
-    info = {"title": "Kubernetes", "version": "v1.36.3"}
+    info = {"title": "Kubernetes", "version": release.git_version}
     return {"openapi": "3.0.0", "info": info, "paths": addresses, "components": {"schemas": schemas}}
 
 

@@ -59,7 +59,9 @@ class ApiServer:
         self._authorizer = Rbac(caches) if access.authorization == "RBAC" else ALWAYS_ALLOW
         self._warns_of_roles = access.authorization == "AlwaysAllow"
         self._bugs = bugs
-        self._kinds = ServedKinds(kind for kind in kinds if kind.api_version not in settings.disabled_versions)
+        self._kinds = ServedKinds(
+            [kind for kind in kinds if kind.api_version not in settings.disabled_versions], settings.release
+        )
         self._accepted_tokens: dict[tuple[str, ...], tuple[str, User, list[str]]] = {}
 
     @property

@@ -7,6 +7,7 @@ from ipaddress import IPv4Network
 from typing import NamedTuple
 
 from kubeproof.impl.apiserver.users import User
+from kubeproof.impl.release import MIXED, Release
 
 ISSUER = "https://kubernetes.default.svc"
 
@@ -27,6 +28,7 @@ class Settings(NamedTuple):
     """The audiences of the API server itself, of which a token needs one."""
     static_tokens: Mapping[str, User] = {}
     """The users of --token-auth-file, by their tokens."""
+    release: Release = MIXED
 
 
 DEFAULT_SETTINGS = Settings()

@@ -14,6 +14,7 @@ from kubeproof.impl.apiserver.errors import Cause
 from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.names import SUBDOMAIN, NameFormat
 from kubeproof.impl.apiserver.schema import load
+from kubeproof.impl.release import Release
 
 Object = dict[str, Any]
 METADATA = ("annotations", "finalizers", "labels", "ownerReferences")
@@ -85,6 +86,9 @@ class Strategy:
 
     def default(self, value: Object) -> None:
         """Fill in the fields that the client has left out."""
+
+    def adapt(self, value: Object, release: Release) -> None:
+        """Fill in or drop the fields of a defaulted object that depend on the release."""
 
     def stored(self, value: Object) -> Object:
         """The object as it is stored and validated, from the version of this kind that clients see."""

@@ -85,6 +85,7 @@ GAPS = (
         "no device is allocated",
     ),
     Gap(_of("storage.k8s.io", "volumeattributesclasses"), "", "no volume is modified"),
+    Gap(("serviceaccounts",), "spec.attestations", "the token does not contain them", subresource="token"),
     Gap(CLAIMS, "spec.volumeAttributesClassName", "no volume is modified"),
     Gap(CLAIMS, "spec.dataSourceRef", "the source is neither awaited nor copied"),
     Gap(PODS, "spec.resourceClaims", "the pod is not scheduled"),

@@ -20,6 +20,7 @@ from kubeproof.impl.client.reports import Report
 from kubeproof.impl.client.requests import Object, Resource
 from kubeproof.impl.client.view import Key, View, key_of
 from kubeproof.impl.client.work_queue import ENDLESSLY, Retries
+from kubeproof.impl.release import Behaviour, Release
 
 
 class Change(NamedTuple):
@@ -113,6 +114,14 @@ class Controller(NamedTuple):
     """Returns how long the keys of a change wait, so that one step handles the changes that follow, too."""
     flag_name: str = ""
     """Its name in `--controllers`, if its service account is that of another controller."""
+    consistent_in: tuple[Resource, ...] = ()
+    """Further collections in which it waits for its own writes, in the releases that give it a ConsistencyStore."""
+
+    def find_awaited(self, release: Release) -> tuple[Resource, ...] | None:
+        """Return the collections in which it waits for its own writes in a release. None means all."""
+        if self.expects is not None and release.has(Behaviour.OWN_WRITES_AWAITED):
+            return (*self.expects, *self.consistent_in)
+        return self.expects
 
 
 def sent(request: Request) -> Generator[Request, Response, Object]:

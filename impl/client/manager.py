@@ -15,6 +15,7 @@ from kubeproof.impl.client.informer import Informer, Unavailable
 from kubeproof.impl.client.process import Handle, Requests, answered, sender
 from kubeproof.impl.client.requests import DEFINITIONS, Resource
 from kubeproof.impl.client.workers import PATIENCE, Patience, Workers
+from kubeproof.impl.release import MIXED, Release
 
 RESYNC_S = 12 * 60 * 60
 """The time after which controllers reconcile all objects again (--min-resync-period)."""
@@ -33,10 +34,11 @@ class ControllerManager:
         user_agent: str = "kube-controller-manager",
         bugs: Bugs = NO_BUGS,
         patience: Patience = PATIENCE,
+        release: Release = MIXED,
     ) -> None:
         self.user_agent = user_agent
         controllers = tuple(controllers)
-        self.workers = Workers(controllers, bugs, patience)
+        self.workers = Workers(controllers, bugs, patience, release)
         self.view = self.workers.view
         self._handle, self._notify, self._bugs = handle, notify, bugs
         self._resync_at = self._discover_at = inf

@@ -7,6 +7,7 @@ from collections.abc import Callable, Hashable, Iterable
 from typing import NamedTuple
 
 from kubeproof.impl.client.requests import Object, Resource
+from kubeproof.impl.release import MIXED, Release
 
 
 class Key(NamedTuple):
@@ -61,7 +62,9 @@ ViewState = tuple[tuple[Resource, tuple[tuple[Key, str], ...]], ...]
 class View:
     """The latest observed state of each object. Objects are shared between controllers, so they must not be changed."""
 
-    def __init__(self) -> None:
+    def __init__(self, release: Release = MIXED) -> None:
+        self.release = release
+        """The release of the process that has this cache. A step reads it as a real controller reads its feature gates."""
         self._objects: dict[Resource, dict[Key, Object]] = {}
         self._indexes: dict[tuple[Resource, Index], dict[Hashable, dict[Key, Object]]] = {}
         """The indexes that were used so far. Each covers all objects of its resource, and has no empty entry."""

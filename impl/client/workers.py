@@ -18,6 +18,7 @@ from kubeproof.impl.client.requests import Object, Resource, collection_of
 from kubeproof.impl.client.times import relative
 from kubeproof.impl.client.view import Key, View, ViewState, key_of
 from kubeproof.impl.client.work_queue import DELAY_MAX_S, QueueState, WorkQueue
+from kubeproof.impl.release import MIXED, Release
 
 
 class Patience(NamedTuple):
@@ -61,8 +62,10 @@ class WorkersState(NamedTuple):
 class Workers:
     """Each controller works on its keys one after the other, with the view as it was at the last observation."""
 
-    def __init__(self, controllers: Iterable[Controller], bugs: Bugs = NO_BUGS, patience: Patience = PATIENCE) -> None:
-        self.view, self._bugs, self.patience = View(), bugs, patience
+    def __init__(
+        self, controllers: Iterable[Controller], bugs: Bugs = NO_BUGS, patience: Patience = PATIENCE, release: Release = MIXED
+    ) -> None:
+        self.view, self._bugs, self.patience = View(release), bugs, patience
         self._workers = [_Worker(each, self) for each in controllers]
         self._versions: dict[Resource, int] = {}
         """Of the newest change that was seen of each collection."""
@@ -259,7 +262,7 @@ class _Worker:
         if request.method == "GET" or response.code >= 300:
             return
         resource, namespace = collection_of(request.path)
-        expects = self.controller.expects
+        expects = self.controller.find_awaited(self._workers.view.release)
         if not self._workers.sees_all(resource) or (expects is not None and resource not in expects):
             return
         metadata = response.body.get("metadata") or {}

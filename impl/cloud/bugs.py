@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from kubeproof.impl.bugs import bug, bugs_of
+from kubeproof.impl.bugs import bug, bugs_of, switch_on_released
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,8 +39,8 @@ class Bugs:
 
 
 NO_BUGS = Bugs()
-AS_RELEASED = Bugs(new_instances_missing=True, nodes_deleted_by_name=True, unseen_nodes_without_routes=True)
-"""The bugs that Kubernetes 1.36 has."""
+AS_RELEASED = switch_on_released(Bugs)
+"""The bugs that Kubernetes has (impl/release.py)."""
 
 KNOWN_BUGS = bugs_of(Bugs)
 """Every switch of Bugs by name, with its Bug."""

@@ -18,6 +18,7 @@ from kubeproof.impl.apiserver.libraries import Libraries
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.server import ApiServer
 from kubeproof.impl.apiserver.server_endpoints import register
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.storage import Operation, StorageError, WatchCaches, compact
 from kubeproof.impl.apiserver.storage.watch_cache import HISTORY_LIMIT
 from kubeproof.impl.apiserver.watch import Watch
@@ -34,6 +35,7 @@ from kubeproof.impl.control_plane.messages import (
     StoreWatch,
 )
 from kubeproof.impl.etcd.errors import ErrTimeout
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import RangeRequest, TxnRequest, WatchCreateRequest
 
@@ -96,6 +98,7 @@ class ApiServerProcess(Process):
         token_key: str = "",
         libraries: Libraries | None = None,
         access: Access = OPEN,
+        release: Release = MIXED,
     ) -> None:
         """It remembers `history` changes of each kind."""
         super().__init__(name, machine, connections)
@@ -104,6 +107,7 @@ class ApiServerProcess(Process):
         """None while it reads the store."""
         self._stores, self._observer, self._token_key, self._libraries = stores, observer, token_key, libraries
         self._access = access
+        self._settings = Settings(release=release)
         self._random = Random(machine.world.stream(name).below(2**53))
         self.behind_s = 0.0
         """How late it sees the changes of the store."""
@@ -142,7 +146,7 @@ class ApiServerProcess(Process):
             self.after(RETRY_S, self._load)
             return
         self._version = caches.version
-        self.api = ApiServer(caches, bugs=self.bugs, access=self._access)
+        self.api = ApiServer(caches, bugs=self.bugs, access=self._access, settings=self._settings)
         self._follow()
         self._do(bootstrap(self.api, self._context()), lambda _: self._register_now())
 

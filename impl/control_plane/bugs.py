@@ -37,7 +37,7 @@ class Bugs(NamedTuple):
 
 NO_BUGS = Bugs()
 AS_RELEASED = Bugs(controllers=CONTROLLERS_AS_RELEASED, cloud=CLOUD_AS_RELEASED, scheduler=SCHEDULER_AS_RELEASED)
-"""The bugs that the components of Kubernetes 1.36 have."""
+"""The bugs that the components of Kubernetes have (impl/release.py)."""
 
 NAMES = tuple(field.name for part in NO_BUGS for field in fields(part))
 """The names of all switches."""

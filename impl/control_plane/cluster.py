@@ -17,6 +17,7 @@ from kubeproof.impl.control_plane.bugs import NO_BUGS, Bugs
 from kubeproof.impl.control_plane.components import cloud_of, machines, master
 from kubeproof.impl.control_plane.etcd import EtcdProcess
 from kubeproof.impl.control_plane.machine import BEGIN_S, Connections, Machine
+from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.control_plane.port import Port
 from kubeproof.impl.control_plane.program import Component, Elected
 from kubeproof.impl.control_plane.store_port import StorePort
@@ -30,6 +31,7 @@ from kubeproof.impl.etcd.server import ServerOptions
 from kubeproof.impl.node import Kubelet
 from kubeproof.impl.node.machine import POD_ADDRESSES
 from kubeproof.impl.raft.bugs import Bugs as RaftBugs
+from kubeproof.impl.release import MIXED, Behaviour, Release
 from kubeproof.impl.scheduler.configuration import DEFAULT as DEFAULT_CONFIGURATION
 from kubeproof.impl.scheduler.configuration import Configuration
 from kubeproof.impl.sim.network import Network
@@ -108,6 +110,7 @@ class Options(NamedTuple):
     """RE2 and CEL, for clusters that real clients use."""
     access: Access = OPEN
     hashed: Hashed = keep
+    release: Release = MIXED
 
 
 class Cluster:
@@ -142,6 +145,7 @@ class Cluster:
         for node in self.nodes:
             node.lease_s, node.waits_for_cloud = options.times.lease_s, options.flags.waits_for_cloud
             node.is_given_addresses = options.flags.allocate_node_cidrs
+            node.kubelet_version = options.release.git_version
         self.cloud = cloud_of(self.nodes)
         self.components = [each for number in numbers for each in self._components(number)]
         servers = [each.name for each in self.servers]
@@ -179,6 +183,7 @@ class Cluster:
             token_key=self.options.token_key,
             libraries=self.options.libraries,
             access=self.options.access,
+            release=self.options.release,
         )
 
     def _components(self, number: int) -> list[Elected]:
@@ -202,18 +207,31 @@ class Cluster:
                 self.connections,
                 servers,
                 each.start,
-                self._election(number),
+                self._election(number, each.lease),
                 each.period_s,
             )
             for each in master(
-                self.cloud, choose, flags.scheduler, self.options.bugs, controllers, times.patience, has_rbac=has_rbac
+                self.cloud,
+                choose,
+                flags.scheduler,
+                self.options.bugs,
+                controllers,
+                times.patience,
+                has_rbac=has_rbac,
+                release=self.options.release,
             )
             if each.lease not in self.options.without
         ]
 
-    def _election(self, number: int) -> ElectionOptions:
-        """How the components of a master compete for Leases."""
-        options = replace(ELECTION, release_on_cancel=True, bugs=self.options.bugs.election)
+    def _election(self, number: int, lease: str) -> ElectionOptions:
+        """How a component of a master competes for its Lease."""
+        release = self.options.release
+        options = replace(
+            ELECTION,
+            release_on_cancel=lease == SCHEDULER or release.has(Behaviour.MANAGERS_RELEASE_LEASES),
+            release_retries=release.has(Behaviour.LEASE_RELEASE_RETRIED),
+            bugs=self.options.bugs.election,
+        )
         if self.options.flags.has_old_elections:
             options = replace(options, request_timeout=0, release_gets_first=False)
         if number >= len(self.options.flags.lease_durations_s):

@@ -17,9 +17,9 @@ from kubeproof.impl.control_plane.names import CONTROLLER_MANAGER, SCHEDULER, ge
 from kubeproof.impl.controllers import DEFAULT as DEFAULT_OPTIONS
 from kubeproof.impl.controllers import Options as ControllerOptions
 from kubeproof.impl.controllers import all_controllers, controllers
-from kubeproof.impl.controllers.fixes import NO_FIXES, Fixes
 from kubeproof.impl.controllers.role_aggregation import ROLE_AGGREGATION
 from kubeproof.impl.node.machine import POD_ADDRESSES, Machine
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler import SchedulerProcess
 from kubeproof.impl.scheduler.configuration import DEFAULT, Configuration
 from kubeproof.impl.scheduler.framework.plugin import Choose
@@ -64,7 +64,7 @@ def master(
     has_rbac: bool = False,
     is_reversed: bool = False,
     without: Collection[str] = (),
-    fixes: Fixes = NO_FIXES,
+    release: Release = MIXED,
 ) -> tuple[Master, ...]:
     """The components of a master. `choose` takes one of several nodes that are equally good for a pod.
 
@@ -73,7 +73,7 @@ def master(
     that run elsewhere, as `--controllers` does.
     """
     in_cloud = cloud_controllers(cloud, Options(cluster_cidr=POD_ADDRESSES), bugs.cloud)
-    of_cluster = (all_controllers if is_complete else controllers)(options, bugs.controllers, fixes)
+    of_cluster = (all_controllers if is_complete else controllers)(options, bugs.controllers)
     if is_complete or has_rbac:
         of_cluster += (ROLE_AGGREGATION,)
     if is_complete:
@@ -82,12 +82,13 @@ def master(
     in_cloud = tuple(controller for controller in in_cloud if get_flag_name(controller) not in without)
     if is_reversed:
         of_cluster, in_cloud = of_cluster[::-1], in_cloud[::-1]
+    manager = partial(ControllerManager, bugs=bugs.client, patience=patience, release=release)
     return (
-        Master(CONTROLLER_MANAGER, partial(ControllerManager, of_cluster, bugs=bugs.client, patience=patience)),
-        Master(USER_AGENT, partial(ControllerManager, in_cloud, user_agent=USER_AGENT, bugs=bugs.client, patience=patience)),
+        Master(CONTROLLER_MANAGER, partial(manager, of_cluster)),
+        Master(USER_AGENT, partial(manager, in_cloud, user_agent=USER_AGENT)),
         Master(
             SCHEDULER,
-            partial(SchedulerProcess, choose, configuration=configuration, bugs=bugs.scheduler),
+            partial(SchedulerProcess, choose, configuration=configuration.with_release(release), bugs=bugs.scheduler),
             SCHEDULER_PERIOD_S,
         ),
     )

@@ -200,7 +200,7 @@ class Elected(Component):
                 self.after(REACTION_S, self._stop)
                 return
         is_holder, calls = self.candidate.is_holder, self.candidate.stop(self.machine.now, self.machine.wall)
-        if is_holder:
+        if is_holder and self._options.release_on_cancel:
             self.released(bool(calls))
         self._send(calls)
 

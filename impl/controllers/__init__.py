@@ -16,6 +16,7 @@ randomness, so the same code runs in a server, in tests and in checks of traces.
 
 impl/client/manager.py runs controllers with shared informers and a work queue for each. A step waits until the view contains the
 writes that its controller `expects`. The flaws of the release are the default, and fixes.py has switches that remove them.
+Where releases differ, a step asks `view.release` (impl/release.py).
 
 Each controller is one file:
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from kubeproof.impl.bugs import bug, bugs_of
+from kubeproof.impl.bugs import bug, bugs_of, switch_on_released
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,17 +90,8 @@ class Bugs:
 
 
 NO_BUGS = Bugs()
-AS_RELEASED = Bugs(
-    released_pods_deleted=True,
-    past_readiness_trusted=True,
-    remaining_pods_denied=True,
-    unseen_renewals_missing=True,
-    pods_marked_once=True,
-    unseen_taints_stay=True,
-    unit_rate_lost=True,
-    outage_leaves_taint=True,
-)
-"""The bugs that Kubernetes 1.36 has."""
+AS_RELEASED = switch_on_released(Bugs)
+"""The bugs that Kubernetes has (impl/release.py)."""
 
 KNOWN_BUGS = bugs_of(Bugs)
 """Every switch of Bugs by name, with its Bug."""

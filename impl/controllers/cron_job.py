@@ -42,6 +42,7 @@ def cron_job(time_zones: TimeZones, fixes: Fixes = NO_FIXES) -> Controller:
 
 
 def _reconcile(time_zones: TimeZones, fixes: Fixes, view: View, _memory: None, key: Key, now: float) -> Reporting:
+    fixes = fixes.add_released(view.release)
     seen = view.get(CRON_JOBS, key)
     if seen is None:
         return None

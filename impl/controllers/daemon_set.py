@@ -222,7 +222,9 @@ def daemon_set(pick: Pick = first, hashed: Hashed = keep) -> Controller:
         Watched(NODES, _node_keys),
         Watched(CONTROLLER_REVISIONS, _revision_keys),
     )
-    return Controller("daemon-set-controller", watches, partial(_reconcile, pick, hashed), expects=(PODS,))
+    return Controller(
+        "daemon-set-controller", watches, partial(_reconcile, pick, hashed), expects=(PODS,), consistent_in=(DAEMON_SETS,)
+    )
 
 
 DAEMON_SET = daemon_set()

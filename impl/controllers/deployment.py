@@ -64,7 +64,7 @@ def _reconcile(fixes: Fixes, hashed: Hashed, view: View, _memory: None, key: Key
             rollout = yield from _recreate(fixes, hashed, view, rollout, now)
         else:
             rollout = yield from _roll(fixes, hashed, view, rollout, now)
-    return Next(after_s=(yield from report(rollout, now, is_rolling=is_rolling)))
+    return Next(after_s=(yield from report(rollout, now, view.release, is_rolling=is_rolling)))
 
 
 def _roll(fixes: Fixes, hashed: Hashed, view: View, rollout: Rollout, now: float) -> Generator[Request, Response, Rollout]:

@@ -11,6 +11,7 @@ from kubeproof.impl.client.times import seconds, timestamp
 from kubeproof.impl.client.view import key_of
 from kubeproof.impl.controllers.pods import condition
 from kubeproof.impl.controllers.rollout import Rollout, available, size
+from kubeproof.impl.release import Behaviour, Release
 
 AVAILABLE, PROGRESSING, FAILURE = "Available", "Progressing", "ReplicaFailure"
 COMPLETE, TIMED_OUT, PAUSED = "NewReplicaSetAvailable", "ProgressDeadlineExceeded", "DeploymentPaused"
@@ -69,13 +70,16 @@ def pause_or_resume(deployment: Object, now: float) -> Object:
     return progressing(deployment, "Unknown", "DeploymentResumed", "Deployment is resumed", now)
 
 
-def report(rollout: Rollout, now: float, *, is_rolling: bool) -> Generator[Request, Response, float | None]:
+def report(rollout: Rollout, now: float, release: Release, *, is_rolling: bool) -> Generator[Request, Response, float | None]:
     """Write the status. Returns when to look again whether the deadline has passed, in seconds.
 
     A rollout makes progress when more pods are new, ready or available, or fewer are old.
     """
     old = rollout.deployment
-    new = _with_availability(rollout, old | {"status": _counts(rollout)}, now)
+    status = _counts(rollout)
+    if not release.has(Behaviour.TERMINATING_REPLICAS):
+        del status["terminatingReplicas"]
+    new = _with_availability(rollout, old | {"status": status}, now)
     if is_rolling:
         new = _with_progress(rollout, new, now)
         new = _with_failure(rollout, new)

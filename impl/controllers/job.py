@@ -49,6 +49,7 @@ from kubeproof.impl.controllers.job_progress import (
 )
 from kubeproof.impl.controllers.job_scaling import Outcome, Scaling, scale, untracked
 from kubeproof.impl.controllers.pods import condition, is_deleted, is_ready, is_terminating, phase
+from kubeproof.impl.release import Behaviour, Release
 
 NAME = "kubernetes.io/job-controller"
 """The value of managedBy for this controller."""
@@ -94,7 +95,7 @@ def _reconcile(view: View, memory: Backoff | Finished | None, key: Key | tuple[s
         "ready": sum(map(is_ready, progress.active)) - sum(map(is_ready, outcome.deleted)),
         "terminating": sum(map(is_terminating, pods)) + len(outcome.deleted),
     }
-    status = _with_suspension(job, now) if verdict is None and not is_deleted(job) else job["status"]
+    status = _with_suspension(job, now, view.release) if verdict is None and not is_deleted(job) else job["status"]
     if is_finished((yield from _count(progress, status | counts, verdict, now))):
         return Next(finished)
     waits = [wait for wait in (outcome.after_s, deadline_in_s(job, now)) if wait]
@@ -191,13 +192,14 @@ def _written(job: Object, status: Object) -> Generator[Request, Response, Object
     return written | {"status": shown}
 
 
-def _with_suspension(job: Object, now: float) -> Object:
+def _with_suspension(job: Object, now: float, release: Release) -> Object:
     """The time of a suspended Job stands still: it begins anew when it is resumed."""
     status: Object = job["status"]
     shown = condition(job, "Suspended")
     if job["spec"].get("suspend"):
         if shown is None or shown["status"] != "True":
-            status = {name: each for name, each in status.items() if name != "startTime"}
+            if release.has(Behaviour.SUSPENSION_CLEARS_START_TIME):
+                status = {name: each for name, each in status.items() if name != "startTime"}
             return _with_condition(status, "Suspended", "True", "JobSuspended", "Job suspended", now)
     elif shown and shown["status"] == "True":
         return _with_condition(status, "Suspended", "False", "JobResumed", "Job resumed", now) | {"startTime": timestamp(now)}
@@ -270,6 +272,7 @@ JOB = Controller(
     (Watched(JOBS, _job_keys), Watched(PODS, _pod_keys)),
     _reconcile,
     expects=(PODS,),
+    consistent_in=(JOBS,),
     retries=RETRIES,
     batching_s=_batching_s,
 )

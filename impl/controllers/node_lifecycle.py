@@ -21,6 +21,7 @@ from kubeproof.impl.controllers.node_taints import NOT_READY, UNREACHABLE, chang
 from kubeproof.impl.controllers.options import Options
 from kubeproof.impl.controllers.pods import condition, is_ready
 from kubeproof.impl.controllers.zones import FULL, NEW, Zone, rate_of, state_of, zone_of
+from kubeproof.impl.release import Behaviour
 
 LEASE_NAMESPACE = "kube-node-lease"
 REPORTED = ("Ready", "MemoryPressure", "DiskPressure", "PIDPressure")
@@ -98,7 +99,8 @@ class Pass:
         lease = self._view.get(LEASES, (LEASE_NAMESPACE, name))
         sign = self._noticed(node, found, _renewal(lease), last)
         grace = self._options.node_monitor_grace_period if found else self._options.node_startup_grace_period
-        if self._now > sign.time + grace and not self._bugs.unseen_renewals_missing:
+        trusts_cache = self._bugs.unseen_renewals_missing and not self._view.release.has(Behaviour.NODE_LEASES_CONFIRMED)
+        if self._now > sign.time + grace and not trusts_cache:
             lease = yield from sent_unless_gone(get(LEASES.path(LEASE_NAMESPACE, name)))
             sign = self._noticed(node, found, _renewal(lease), sign)
         self._signs[name] = sign

@@ -31,6 +31,7 @@ from kubeproof.impl.controllers.pods import (
 )
 from kubeproof.impl.controllers.statuses import force_status
 from kubeproof.impl.controllers.ties import Pick, first
+from kubeproof.impl.release import Behaviour
 
 BURST = 500
 """The most pods that one step creates or deletes."""
@@ -41,7 +42,13 @@ def replica_set(bugs: Bugs, pick: Pick = first) -> Controller:
     """Return the controller for all ReplicaSets."""
     pod_keys = no_keys if bugs.pod_events_ignored else claimer_keys("ReplicaSet", REPLICA_SETS)
     watches = (Watched(REPLICA_SETS), Watched(PODS, pod_keys))
-    return Controller("replicaset-controller", watches, partial(_reconcile, bugs, pick, REPLICA_SETS), expects=(PODS,))
+    return Controller(
+        "replicaset-controller",
+        watches,
+        partial(_reconcile, bugs, pick, REPLICA_SETS),
+        expects=(PODS,),
+        consistent_in=(REPLICA_SETS,),
+    )
 
 
 def replication_controller(bugs: Bugs) -> Controller:
@@ -63,7 +70,7 @@ def _reconcile(bugs: Bugs, pick: Pick, resource: Resource, view: View, _memory: 
     terminating = [pod for pod in own if is_terminating(pod) and selects(replica_set, pod)]
     problem = "" if is_deleted(replica_set) else (yield from _scale(bugs, pick, view, replica_set, pods, now))
     status = _status(replica_set, pods, terminating, problem, now)
-    if resource == REPLICATION_CONTROLLERS:
+    if resource == REPLICATION_CONTROLLERS or not view.release.has(Behaviour.TERMINATING_REPLICAS):
         del status["terminatingReplicas"]
     yield from force_status(resource, replica_set, status)
     min_ready_s = replica_set["spec"].get("minReadySeconds", 0)

@@ -8,7 +8,7 @@ The pods are called NAME-0, NAME-1, ... A step goes through them in this order, 
 
 So a pod that never becomes ready stops everything, even its own replacement by a corrected template, until somebody deletes it.
 With `podManagementPolicy: Parallel` 1 and 2 wait for nothing, but 3 does. With `maxUnavailable`, 3 deletes several pods
-at once. Kubernetes 1.36 needs the feature gate MaxUnavailableStatefulSet for that; without the field it is as if that was off.
+at once, in the releases that have that field (impl/release.py).
 """
 
 from __future__ import annotations
@@ -40,6 +40,7 @@ from kubeproof.impl.controllers.pods import available_in_s, has_ended, is_availa
 from kubeproof.impl.controllers.revisions import REVISION_LABEL, data_of, forget, history_of, latest_revision, template_in
 from kubeproof.impl.controllers.template_hash import Hashed, keep, revision_hash
 from kubeproof.impl.controllers.volume_claims import belong_to_former_pod, claim_names, create_claims, own_claims, with_claims
+from kubeproof.impl.release import Behaviour, Release
 
 HASH_LABEL = "controller.kubernetes.io/hash"
 NAME_LABEL, ORDINAL_LABEL = "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index"
@@ -64,6 +65,7 @@ class Situation(NamedTuple):
     pods: dict[int, Object]
     """By their ordinals."""
     now: float
+    release: Release
 
     @property
     def ordinals(self) -> range:
@@ -100,7 +102,9 @@ def stateful_set(bugs: Bugs, fixes: Fixes = NO_FIXES, hashed: Hashed = keep) -> 
         Watched(CONTROLLER_REVISIONS, no_keys),
         Watched(PERSISTENT_VOLUME_CLAIMS, no_keys),
     )
-    return fixes.apply(Controller("statefulset-controller", watches, partial(_reconcile, bugs, fixes, hashed), expects=()))
+    reconcile = partial(_reconcile, bugs, fixes, hashed)
+    consistent_in = (STATEFUL_SETS, PODS, PERSISTENT_VOLUME_CLAIMS)
+    return fixes.apply(Controller("statefulset-controller", watches, reconcile, expects=(), consistent_in=consistent_in))
 
 
 def _reconcile(bugs: Bugs, fixes: Fixes, hashed: Hashed, view: View, _memory: None, key: Key, now: float) -> Step:
@@ -113,7 +117,7 @@ def _reconcile(bugs: Bugs, fixes: Fixes, hashed: Hashed, view: View, _memory: No
     latest, collisions = yield from _find_latest(stateful_set, history, hashed)
     name = stateful_set["status"].get("currentRevision")
     current = next((each for each in history if each["metadata"]["name"] == name), latest)
-    situation = Situation(stateful_set, current, latest, pods, now)
+    situation = Situation(stateful_set, current, latest, pods, now, view.release)
     replaced = 0
     has_failed = False
     if not is_deleted(stateful_set):
@@ -215,10 +219,16 @@ def _next_outdated(situation: Situation) -> list[int]:
         return []
     limits = strategy.get("rollingUpdate") or {}
     ordinals = situation.ordinals[limits.get("partition", 0) :][::-1]
-    if "maxUnavailable" in limits:
-        allowed = max(1, pods_of_limit(limits["maxUnavailable"], len(situation.ordinals), rounds_up=False))
+    is_always_limited = situation.release.has(Behaviour.STATEFUL_SET_LIMITED_BY_DEFAULT)
+    if is_always_limited or ("maxUnavailable" in limits and situation.release.has(Behaviour.STATEFUL_SET_MAX_UNAVAILABLE)):
+        allowed = max(1, pods_of_limit(limits.get("maxUnavailable", 1), len(situation.ordinals), rounds_up=False))
         spare = allowed - sum(not situation.is_healthy(each) for each in situation.ordinals)
-        return [*filter(situation.is_outdated, ordinals)][: max(0, spare)]
+        outdated = [*filter(situation.is_outdated, ordinals)]
+        if is_always_limited:
+            # Replacing a pod that is unavailable already costs no availability. In order, no step gets here with such a pod.
+            broken = [ordinal for ordinal in outdated if not situation.is_healthy(ordinal)]
+            return broken + [*filter(situation.is_healthy, outdated)][: max(0, spare)]
+        return outdated[: max(0, spare)]
     for ordinal in ordinals:
         if situation.is_outdated(ordinal):
             return [ordinal]
@@ -290,7 +300,8 @@ def _status(situation: Situation, replaced: int) -> Object:
     updated = revisions.count(latest)
     replicas = stateful_set["spec"]["replicas"]
     of_current = revisions.count(current) - replaced
-    if ready == updated == len(pods) == replicas and stateful_set["spec"]["updateStrategy"]["type"] == "RollingUpdate":
+    is_rolling = stateful_set["spec"]["updateStrategy"]["type"] == "RollingUpdate"
+    if ready == updated == len(pods) == replicas and (is_rolling or situation.release.has(Behaviour.ON_DELETE_COMPLETES)):
         current = latest
         of_current = updated
     counts = {"readyReplicas": ready, "currentReplicas": of_current, "updatedReplicas": updated}

@@ -31,6 +31,7 @@ class Options:
     - `fast_path` lets a leader update without a get (since k/k#122069).
     - `release_gets_first` makes a release read the Lease first, as in client-go since v0.34 (k/k#132849). Earlier versions
       update immediately, with the remembered version.
+    - `release_retries` repeats such a release after a conflict, as client-go does since v0.37.
     - `recovery` (v0.38, alpha) keeps Run going after a lost renewal: it tries to renew the lease, but never to acquire it
       again, for at most `recovery_deadline` (0 means no limit). The guarded context continues in the meantime.
     - `write_gate` (v0.38, alpha) sends the writes of the guarded work through clients that reject them while the elector does
@@ -69,6 +70,7 @@ class Options:
     clock_ratio_max: Fraction = Fraction(1)
     response_delay_max: int = 0
     bugs: Bugs = NO_BUGS
+    release_retries: bool = True
 
     def __post_init__(self) -> None:
         problems = (

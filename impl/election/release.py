@@ -40,7 +40,7 @@ def go_on(identity: str, options: Options, state: ElectorState, answer: Answer |
         return _clear(identity, options, state, answer.record)
     if answer.outcome is Outcome.OK and request.record is not None:
         return state._replace(observed_record=request.record, observed_age=0, resource_version=answer.resource_version)
-    if answer.outcome is Outcome.CONFLICT and options.release_gets_first and state.deadline_left > 0:
+    if answer.outcome is Outcome.CONFLICT and options.release_gets_first and options.release_retries and state.deadline_left > 0:
         # the conflict may be with the elector's own renewal, which was applied although its response was lost
         return send(identity, options, state, Verb.GET)
     return state

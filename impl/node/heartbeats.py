@@ -21,7 +21,6 @@ from kubeproof.impl.node.machine import Machine
 
 LEASE_NAMESPACE = "kube-node-lease"
 REPORT_S = 300.0
-VERSION = "v1.36.3"
 HEALTHY = {
     "MemoryPressure": ("KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
     "DiskPressure": ("KubeletHasNoDiskPressure", "kubelet has no disk pressure"),
@@ -122,7 +121,7 @@ def _new_node(machine: Machine, clock: float) -> Object:
         "kernelVersion": "6.12.0",
         "osImage": "kubeproof",
         "containerRuntimeVersion": "kubeproof://1",
-        "kubeletVersion": VERSION,
+        "kubeletVersion": machine.kubelet_version,
         "kubeProxyVersion": "",
         "operatingSystem": "linux",
         "architecture": "amd64",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, NamedTuple
 
+from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.framework import Plugin, Profile, Setting
 from kubeproof.impl.scheduler.framework.profile import implements
 from kubeproof.impl.scheduler.framework.settings import InvalidConfiguration
@@ -68,6 +69,10 @@ class Configuration(NamedTuple):
     """Whether the scheduler takes events while it waits for responses. The real one does."""
     preempts_with_uid: bool = False
     """A fix that Kubernetes lacks: a victim is marked and deleted with its uid. Otherwise its successor may be hit."""
+
+    def with_release(self, release: Release) -> Configuration:
+        """Return the configuration whose profiles decide as those of a release."""
+        return self._replace(profiles=tuple([profile._replace(release=release) for profile in self.profiles]))
 
 
 DEFAULT = Configuration()

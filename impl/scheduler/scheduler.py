@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.events import Notice, Reference, reference
+from kubeproof.impl.release import Behaviour
 from kubeproof.impl.scheduler.binding import Awaited, Binding, Point, go_on
 from kubeproof.impl.scheduler.bugs import NO_BUGS, Bugs
 from kubeproof.impl.scheduler.cache import Cache, CacheState
@@ -306,7 +307,10 @@ class Scheduler:
         """
         plugins = self._plugins[queued.pod.scheduler_name]
         rejecting = [plugins[name] for name in queued.rejected_by if name in plugins]
-        trusts_hints = queued.rejected_by and self._profiles[queued.pod.scheduler_name].bugs.changes_overlooked
+        profile = self._profiles[queued.pod.scheduler_name]
+        if change.release is not profile.release:
+            change = change._replace(release=profile.release)
+        trusts_hints = queued.rejected_by and profile.bugs.changes_overlooked
         return not trusts_hints or any(may_help(each, queued.pod, change) for each in rejecting)
 
     # ---- what follows from a decision
@@ -327,7 +331,8 @@ class Scheduler:
         self._tasks[number] = Binding(queued, pod, reserved)
         self._go_on(Awaited.CHANGE, now)
         binding = self._tasks.get(number)
-        if isinstance(binding, Binding) and binding.point is not Point.BIND:  # it takes a while: others can see its node
+        is_slow = isinstance(binding, Binding) and binding.point is not Point.BIND
+        if is_slow and profile.release.has(Behaviour.SLOW_BINDINGS_NOMINATED):
             self._write(Report(queued.pod, nomination=decision.node), now)
 
     def _reject(self, queued: QueuedPod, decision: Decision, now: float) -> None:

@@ -59,9 +59,17 @@ def find_obstacle(steps: list[RecordedStep]) -> str | None:
         for request in step.writes:
             if get_lease(request.sender) == syncs.MANAGER and request.controller not in CONTROLLERS:
                 return f"--real cannot replay the {request.controller} controller"
-        if any(cache.holder == REPLICA for cache in step.data.stale):
+        if _starts_stale_scheduler(step) or any(cache.holder == REPLICA for cache in step.data.stale):
             return "--real cannot replay an API server that lags"
     return None
+
+
+def _starts_stale_scheduler(step: RecordedStep) -> bool:
+    """A new scheduler has a binding in flight at its takeover only if it has listed from an API server that lags."""
+    takeover = step.data.takeover
+    if takeover is None or takeover.lease != syncs.SCHEDULER or takeover.new == takeover.old:
+        return False
+    return any(request.sender == takeover.new for request in step.data.in_flight)
 
 
 def get_lease(process: str) -> str | None:

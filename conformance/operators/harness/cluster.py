@@ -46,6 +46,7 @@ from kubeproof.impl import store
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.authorization.request_info import attributes_of
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.users import ADMIN
 from kubeproof.impl.client import requests
@@ -162,7 +163,14 @@ class Cluster:
         access = Access("RBAC")
         start = run_events.Options(seed=seed, time=clock.time, revision=self.revision)
         # A snapshot has the uids of one generator, which no test may draw again.
-        self.server = Server(clock, Random(f"{seed} {self.revision}"), self._observe, store=self._store, access=access)
+        self.server = Server(
+            clock,
+            Random(f"{seed} {self.revision}"),
+            self._observe,
+            store=self._store,
+            access=access,
+            settings=Settings(release=operator.release),
+        )
         self.handler = _Handler(self.server, clock, lambda: None, Recording(None, start))
         self._timers: list[Callable[[], Iterator[tuple[str, float]]]] = []
         # Ties of the scheduler do not depend on the seed, so that a step that names a node means the same in each test.
@@ -175,6 +183,7 @@ class Cluster:
             rules=operator.images,
             is_reversed=is_reversed,
             cloud=cloud,
+            release=operator.release,
         )
         self.components = Components([partial(self._started, starter) for starter in starts], self.handler, self._read_clock)
 

@@ -27,15 +27,15 @@ from kubeproof.impl.client.candidate import Candidate
 from kubeproof.impl.client.process import Requests
 from kubeproof.impl.control_plane.components import Master, cloud_of, master
 from kubeproof.impl.control_plane.names import ACCOUNTS, CONTROLLER_MANAGER, SCHEDULER, find_flag_names
-from kubeproof.impl.controllers.fixes import Fixes
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.configuration import Configuration
 
 REFERENCE = "kubeproof-reference"
 """The first word of its command. The others are what it runs, as in `Operator.replaces`, and flags."""
 STALE_LISTS = "--stale-lists="
 """The resources, between commas, that it first lists with resourceVersion=0, as client-go does without WatchListClient."""
-AWAITS_OWN_WRITES = "--awaits-own-writes"
-"""Turns on the fix of that name."""
+RELEASE = "--release="
+"""The release of Kubernetes whose component it stands in for."""
 WATCH_OPTIONS = ("watch", "sendInitialEvents", "resourceVersionMatch", "allowWatchBookmarks")
 
 
@@ -207,8 +207,10 @@ def _select_components(words: Sequence[str], root_ca: str) -> list[Master]:
     options = read_options(words)._replace(root_ca=root_ca, time_zones=ZoneInfo)
     configuration = Configuration(is_concurrent=True)
     others = ACCOUNTS.keys() - wanted
-    fixes = Fixes(awaits_own_writes=AWAITS_OWN_WRITES in words)
+    release = next((Release(word.removeprefix(RELEASE)) for word in words if word.startswith(RELEASE)), MIXED)
     cloud = cloud_of(())
-    components = master(cloud, Random(0).choice, configuration, options=options, is_complete=True, without=others, fixes=fixes)
+    components = master(
+        cloud, Random(0).choice, configuration, options=options, is_complete=True, without=others, release=release
+    )
     is_selected = {CONTROLLER_MANAGER: bool(wanted), SCHEDULER: SCHEDULER in words}
     return [component for component in components if is_selected.get(component.lease)]

@@ -10,6 +10,7 @@ from kubeproof.conformance.serve.manifests import Manifest
 from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.control_plane.names import SCHEDULER
 from kubeproof.impl.node.stand_in import Rule
+from kubeproof.impl.release import MIXED, Release
 
 Verb = Literal["create", "patch", "apply", "delete", "evict", "lose-pod", "lose-node"]
 Order = Literal["forward", "reverse"]
@@ -78,6 +79,8 @@ class Operator(NamedTuple):
     """A scheduler's configuration as JSON: the file that `{configuration}` names. It may contain `{kubeconfig}`."""
     surroundings: Surroundings | None = None
     """Those of the pod in which it runs if the system allows that. A component of the control plane has none."""
+    release: Release = MIXED
+    """The release of the cluster around it."""
 
     @property
     def namespace(self) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from kubeproof.impl.apiserver.context import Admission, Context, Write
 from kubeproof.impl.apiserver.storage import Operation, WatchCaches
+from kubeproof.impl.release import Behaviour
 
 LABELS = ("topology.kubernetes.io/zone", "topology.kubernetes.io/region")
 
@@ -16,8 +17,8 @@ class PodTopologyLabels(Admission):
     def __init__(self, caches: WatchCaches) -> None:
         self._caches = caches
 
-    def admit(self, write: Write, context: Context) -> Operation[None]:  # noqa: ARG002
-        if write.value is None or write.old is not None:
+    def admit(self, write: Write, context: Context) -> Operation[None]:
+        if write.value is None or write.old is not None or not context.settings.release.has(Behaviour.POD_TOPOLOGY_LABELS):
             return
         if write.target.subresource == "binding":
             target = write.value["target"]

@@ -1,6 +1,6 @@
 """The roles and bindings of a new cluster with RBAC.
 
-They are those of Kubernetes 1.36 (The Kubernetes Authors, Apache License 2.0: plugin/pkg/auth/authorizer/rbac/bootstrappolicy),
+They are those of Kubernetes (The Kubernetes Authors, Apache License 2.0: plugin/pkg/auth/authorizer/rbac/bootstrappolicy),
 without `system:controller:*`: the reference's own components act as the administrator. The order is that in which the
 real server creates them, which resource versions reveal.
 """
@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 from kubeproof.impl.apiserver.registry.role import GROUP
 from kubeproof.impl.apiserver.strategy import Object
+from kubeproof.impl.release import Behaviour, Release
 
 AUTOUPDATE = "rbac.authorization.kubernetes.io/autoupdate"
 READ, WRITE = "get list watch", "create delete deletecollection patch update"
@@ -259,11 +260,26 @@ SUBJECTS: dict[str, list[Object]] = {
     "system::leader-locking-kube-scheduler": SCHEDULER + _subjects("ServiceAccount", "kube-scheduler"),
 }
 """Those to whom each role is bound."""
+TRUST_BUNDLE_DISCOVERY = "system:cluster-trust-bundle-discovery"
 
 
-def objects() -> Iterator[Object]:
+def _list_cluster_roles(release: Release) -> dict[str, tuple[Object, ...]]:
+    """Return the ClusterRoles of a release. CLUSTER_ROLES has those of the default one."""
+    roles = dict(CLUSTER_ROLES)
+    if not release.has(Behaviour.ROLES_COVER_EVENTS_GROUP):
+        for name in ("system:aggregate-to-edit", "system:aggregate-to-view", "system:node"):
+            roles[name] = tuple(rule | {"apiGroups": [""]} if rule["resources"] == ["events"] else rule for rule in roles[name])
+    if release.has(Behaviour.ROLES_COVER_TRUST_BUNDLES):
+        read_bundles = _on(READ, CERTIFICATES, "clustertrustbundles")
+        roles[TRUST_BUNDLE_DISCOVERY] = (read_bundles,)
+        roles["system:node"] += (read_bundles, _on(f"create {READ}", CERTIFICATES, "podcertificaterequests"))
+        roles["system:kube-scheduler"] += (_on(READ, DEVICES, "devicetaintrules"),)
+    return roles
+
+
+def objects(release: Release) -> Iterator[Object]:
     """All roles, then all bindings."""
-    for name, rules in CLUSTER_ROLES.items():
+    for name, rules in _list_cluster_roles(release).items():
         role = _object("ClusterRole", name, rules=[*rules])
         if name in PART_OF:
             role["metadata"]["labels"] |= _part_of(PART_OF[name])
@@ -272,7 +288,10 @@ def objects() -> Iterator[Object]:
         yield role
     for name, rules in ROLES.items():
         yield _object("Role", name, rules=[*rules])
-    for name, subjects in SUBJECTS.items():
+    bound = dict(SUBJECTS)
+    if release.has(Behaviour.ROLES_COVER_TRUST_BUNDLES):
+        bound[TRUST_BUNDLE_DISCOVERY] = _subjects("Group", "serviceaccounts")
+    for name, subjects in bound.items():
         kind = "Role" if name in ROLES else "ClusterRole"
         own_name = f"system::{name.removeprefix('system::')}" if name in ROLES else name
         yield _object(f"{kind}Binding", own_name, subjects=subjects, roleRef={"apiGroup": GROUP, "kind": kind, "name": name})

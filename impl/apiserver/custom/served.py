@@ -12,6 +12,7 @@ from kubeproof.impl.apiserver.paths import Directory
 from kubeproof.impl.apiserver.storage import WatchCaches
 from kubeproof.impl.apiserver.storage.objects import version_of
 from kubeproof.impl.apiserver.strategy import Kind
+from kubeproof.impl.release import Release
 
 DEFINITIONS = f"/{CUSTOM_RESOURCE_DEFINITION.folder}/"
 
@@ -26,7 +27,8 @@ class Served(NamedTuple):
 class ServedKinds:
     """Follows the definitions that a server has seen."""
 
-    def __init__(self, built_in: Iterable[Kind]) -> None:
+    def __init__(self, built_in: Iterable[Kind], release: Release) -> None:
+        self._release = release
         self._built_in = tuple(built_in)
         self._custom: dict[str, tuple[Kind, ...]] = {}
         """The kinds of each definition, by its resourceVersion. They keep what they have compiled while others change."""
@@ -44,4 +46,4 @@ class ServedKinds:
 
     def _of(self, custom: Iterable[Kind]) -> Served:
         directory = Directory((*custom, *self._built_in))
-        return Served(directory, Discovery(directory.kinds))
+        return Served(directory, Discovery(directory.kinds, self._release))

@@ -23,7 +23,17 @@ from kubeproof.impl.apiserver.managed_fields.tracking import Conflicts, Tracker,
 from kubeproof.impl.apiserver.names import ANNOTATIONS_MAX
 from kubeproof.impl.apiserver.patches.go_json import go_json
 from kubeproof.impl.apiserver.paths import Target
-from kubeproof.impl.apiserver.schema import NotDecodable, decode, plain, repeated_keys, strict_problems, text_of, unknown_path
+from kubeproof.impl.apiserver.schema import (
+    NotDecodable,
+    decode,
+    drop_gated_fields,
+    plain,
+    repeated_keys,
+    strict_problems,
+    text_of,
+    type_of,
+    unknown_path,
+)
 from kubeproof.impl.apiserver.strategy import Object
 
 KUBECTL = "kubectl"
@@ -33,6 +43,7 @@ LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 def applied(target: Target, live: Object | None, body: bytes, context: Context, *, force: bool) -> Object:
     """The live object, or a new one, with the configuration of a request merged into it. Raises ApiError."""
     tracker, config = tracker_of(target.kind, target.subresource), parsed(body)
+    drop_gated_fields(config, type_of(target.kind.api_version, target.kind.name), context.settings.release)
     _check(config, tracker)
     repeated = strict_problems(config)
     live, config = live or deepcopy(tracker.empty), plain(config) if repeated else config

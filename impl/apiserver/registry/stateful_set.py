@@ -11,6 +11,7 @@ from kubeproof.impl.apiserver.errors import Cause, forbidden_field, invalid_valu
 from kubeproof.impl.apiserver.names import LABEL
 from kubeproof.impl.apiserver.registry import persistent_volume_claim, pod_template
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
+from kubeproof.impl.release import Behaviour, Release
 
 COUNTS = ("replicas", "readyReplicas", "currentReplicas", "updatedReplicas", "availableReplicas")
 CHANGEABLE = (
@@ -46,6 +47,15 @@ class StatefulSetStrategy(Strategy):
             fill(strategy["rollingUpdate"], partition=0)
         for claim in spec.get("volumeClaimTemplates") or ():
             _default_claim(claim)
+
+    def adapt(self, value: Object, release: Release) -> None:
+        strategy = value["spec"]["updateStrategy"]
+        if strategy["type"] != "RollingUpdate" or strategy.get("rollingUpdate") is None:
+            return
+        if not release.has(Behaviour.STATEFUL_SET_MAX_UNAVAILABLE):
+            strategy["rollingUpdate"].pop("maxUnavailable", None)
+        if release.has(Behaviour.STATEFUL_SET_LIMITED_BY_DEFAULT):
+            strategy["rollingUpdate"].setdefault("maxUnavailable", 1)
 
     def prepare_for_create(self, value: Object) -> None:
         value["status"] = {}

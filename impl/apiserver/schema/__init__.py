@@ -2,6 +2,7 @@
 
 from kubeproof.impl.apiserver.schema.descriptions import description
 from kubeproof.impl.apiserver.schema.errors import NotDecodable
+from kubeproof.impl.apiserver.schema.gated import drop_gated_fields
 from kubeproof.impl.apiserver.schema.objects import decode, encode, load
 from kubeproof.impl.apiserver.schema.parsing import parse, plain, text_of
 from kubeproof.impl.apiserver.schema.protobuf import parse_protobuf
@@ -14,6 +15,7 @@ __all__ = [
     "Type",
     "decode",
     "description",
+    "drop_gated_fields",
     "encode",
     "load",
     "parse",

@@ -9,7 +9,11 @@ from functools import cache
 from pathlib import Path
 from typing import Any, Literal
 
+from kubeproof.impl.release import GATED_FIELDS
+
 FILE = Path(__file__).with_name("types.json")
+NEVER_STORED = frozenset(name for names in GATED_FIELDS.values() for name in names)
+"""The fields of the file that no supported release stores (gated.py)."""
 
 _types: dict[str, Type] = {}
 """Those that were used."""
@@ -98,7 +102,9 @@ def type_named(name: str) -> Type:
         fields: dict[str, Field] = {}
         _types[name] = Type(name, fields, is_atomic="atomic" in entry)
         # Last, because schemas contain schemas.
-        fields.update({each: _field(each, given) for each, given in entry.get("fields", {}).items()})
+        for key, given in entry.get("fields", {}).items():
+            if f"{name}.{key}" not in NEVER_STORED:
+                fields[key] = _field(key, given)
     return _types[name]
 
 

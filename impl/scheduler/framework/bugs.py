@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from kubeproof.impl.bugs import bug, bugs_of
+from kubeproof.impl.bugs import bug, bugs_of, switch_on_released
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,20 +73,8 @@ class PluginBugs:
 
 
 CORRECT = PluginBugs()
-AS_RELEASED = PluginBugs(
-    excluded_namespaces_match=True,
-    terminating_pods_leave_domains=True,
-    pod_level_requests_not_scored=True,
-    nominated_anti_affinity_unseen=True,
-    claims_of_others_freed=True,
-    shared_ports_freed=True,
-    nomination_outlives_rejection=True,
-    empty_selector_spreads_nothing=True,
-    empty_selector_protects_nothing=True,
-    small_clusters_spared=True,
-    changes_overlooked=True,
-)
-"""The bugs of Kubernetes 1.36.3. Profiles have them unless they say otherwise, so that they predict what it does."""
+AS_RELEASED = switch_on_released(PluginBugs)
+"""The bugs that Kubernetes has (impl/release.py). Profiles have them by default."""
 
 KNOWN_BUGS = bugs_of(PluginBugs)
 """Every switch by name, with its Bug."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from kubeproof.impl.release import Behaviour
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,
@@ -75,14 +76,16 @@ class InterPodAffinity(Plugin):
             )
         if change.resource != "pods":
             return False
+        requeues_repelled = change.release.has(Behaviour.REPELLED_PODS_REQUEUED)
         if change.is_update_of(pod):
-            return bool(old and new and old.labels != new.labels)
+            return requeues_repelled and bool(old and new and old.labels != new.labels)
         if any(isinstance(each, PodInfo) and not each.takes_room for each in (old, new)):
             return False
         has_come = _is_selected(affinity.required, new) and not _is_selected(affinity.required, old)
-        has_gone = _is_selected(affinity.required_anti, old) and not _is_selected(affinity.required_anti, new)
-        rejected_it = new is None and isinstance(old, PodInfo) and _is_selected(affinity_of(old).required_anti, pod)
-        return has_come or has_gone or rejected_it
+        repels = _is_selected_by_any if change.release.has(Behaviour.ANY_ANTI_AFFINITY_TERM_REQUEUES) else _is_selected
+        has_gone = repels(affinity.required_anti, old) and not repels(affinity.required_anti, new)
+        rejected_it = new is None and isinstance(old, PodInfo) and repels(affinity_of(old).required_anti, pod)
+        return has_come or has_gone or (rejected_it and requeues_repelled)
 
     def pre_filter(self, state: CycleState) -> Status | None:
         pod, bugs = state.pod, state.profile.bugs
@@ -233,7 +236,8 @@ def _is_in(domains: Domains, labels: Labels) -> bool:
 
 
 def _resolved(state: CycleState, terms: Terms) -> Terms:
-    keeps_selector = state.profile.bugs.excluded_namespaces_match
+    profile = state.profile
+    keeps_selector = profile.bugs.excluded_namespaces_match and not profile.release.has(Behaviour.EXCLUDED_NAMESPACES_RESPECTED)
     return tuple([term.resolved(state.snapshot, keeps_selector) for term in terms])
 
 
@@ -244,6 +248,10 @@ def _namespace_labels(state: CycleState) -> Labels:
 
 def _some_nominated_pod_rejects(state: CycleState) -> bool:
     return any(affinity_of(pod).required_anti for pods in state.snapshot.nominated.values() for pod in pods)
+
+
+def _is_selected_by_any(terms: Terms, other: object) -> bool:
+    return any(_is_selected((term,), other) for term in terms)
 
 
 def _is_selected(terms: Terms, other: object) -> bool:

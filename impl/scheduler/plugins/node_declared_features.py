@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kubeproof.impl.release import Behaviour
 from kubeproof.impl.scheduler.framework import (
     SKIP,
     Change,
@@ -27,6 +28,8 @@ class NodeDeclaredFeatures(Plugin):
         return change.resource == "nodes" and change.new is not None and required_features(pod) <= _declared(change.new.status)
 
     def pre_filter(self, state: CycleState) -> Status | None:
+        if not state.profile.release.has(Behaviour.DECLARED_FEATURES_REQUIRED):
+            return SKIP
         return None if required_features(state.pod) else SKIP
 
     def filter(self, state: CycleState, node: NodeInfo) -> Status | None:

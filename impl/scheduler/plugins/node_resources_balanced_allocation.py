@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from math import sqrt
 
+from kubeproof.impl.release import Behaviour
 from kubeproof.impl.scheduler.framework import SKIP, CycleState, NodeInfo, PerNode, Plugin, Setting, Status, per_node
 from kubeproof.impl.scheduler.plugins.requests import allocatable, is_scalar, requests, used
 from kubeproof.impl.scheduler.plugins.scoring_strategies import weights_of
@@ -27,7 +28,8 @@ class NodeResourcesBalancedAllocation(Plugin):
     def pre_score(self, state: CycleState, nodes: Sequence[NodeInfo]) -> Status | None:
         requested = requests(state.pod)
         wanted = [(name, requested.get(name, 0)) for name in self._resources]
-        state.data[self.name] = _score(tuple([each for each in wanted if each[1] or not is_scalar(each[0])]))
+        scores_change = state.profile.release.has(Behaviour.BALANCE_SCORES_CHANGE)
+        state.data[self.name] = _score(tuple([each for each in wanted if each[1] or not is_scalar(each[0])]), scores_change)
         return None if any(amount for _, amount in wanted) else SKIP
 
     def score(self, state: CycleState, node: NodeInfo) -> int:
@@ -39,13 +41,13 @@ class NodeResourcesBalancedAllocation(Plugin):
 
 
 @per_node
-def _score(node: NodeInfo, wanted: tuple[tuple[str, int], ...]) -> int:
-    """75 if the pod changes nothing."""
+def _score(node: NodeInfo, wanted: tuple[tuple[str, int], ...], scores_change: bool) -> int:
+    """Score the change of the balance, with 75 for none, or else the balance with the pod."""
     offered, taken = allocatable(node.node), used(node)
     amounts = [(taken.get(name, 0), amount, offered[name]) for name, amount in wanted if offered.get(name)]
     without_pod = _balance([min(before / total, 1.0) for before, _, total in amounts])
     with_pod = _balance([min((before + amount) / total, 1.0) for before, amount, total in amounts])
-    return 50 + (50 + with_pod - without_pod) // 2
+    return 50 + (50 + with_pod - without_pod) // 2 if scores_change else with_pod
 
 
 def _balance(shares: Sequence[float]) -> int:

@@ -5,13 +5,14 @@ import json
 import pytest
 
 from kubeproof.conformance.conform.differences import differences
-from kubeproof.conformance.conform.reference import reference_command
+from kubeproof.conformance.conform.reference import choose_release, reference_command
 from kubeproof.conformance.operators.harness.inputs import Fault, Point
 from kubeproof.conformance.operators.harness.replacement import read_options
 from kubeproof.conformance.operators.harness.server import Server
 from kubeproof.conformance.systems.kubernetes.objects.fields import node_of
 from kubeproof.impl.client.candidate import Candidate
 from kubeproof.impl.node import Kubelet
+from kubeproof.impl.release import SUPPORTED, Release
 from tests.conformance.conform.reference_runs import patch, pod, run, workload
 from tests.internal_errors import PLANTED
 
@@ -120,9 +121,18 @@ def test_the_ties_of_a_scheduler_are_no_difference():
     assert differences(first, record, setup) == ["the component binds a pod with priority 0 less often than the reference"]
 
 
-@pytest.mark.parametrize(("version", "awaits"), [(None, False), ("v1.34.3", False), ("v1.36.0-eks-1", True)])
-def test_the_reference_awaits_its_own_writes_as_the_release_does(version, awaits):
-    assert ("--awaits-own-writes" in reference_command(["job-controller"], version=version)) == awaits
+@pytest.mark.parametrize(
+    ("selected", "version", "release"),
+    [
+        ("mixed", None, "mixed"),
+        ("mixed", "v1.29.4", "1.34"),
+        ("mixed", "v1.36.0-eks-1", "1.36"),
+        ("mixed", "v1.99.0", SUPPORTED[-1]),
+        ("1.35", "v1.34.3", "1.35"),
+    ],
+)
+def test_a_component_is_compared_with_its_own_release_unless_one_is_selected(selected, version, release):
+    assert choose_release(Release(selected), version) == release
 
 
 def test_the_clock_does_not_jump_for_a_container_that_never_ends(monkeypatch):

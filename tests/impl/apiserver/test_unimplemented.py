@@ -20,8 +20,10 @@ CONTAINERS = {"containers": [{"name": "a", "image": "a"}]}
 @pytest.mark.parametrize("gap", GAPS, ids=lambda gap: f"{gap.resources[0]}:{gap.field or gap.subresource}")
 def test_each_gap_names_what_exists(gap: Gap) -> None:
     for kind in map(BY_RESOURCE.__getitem__, gap.resources):
-        assert gap.subresource in ("", *kind.strategy.subresources)
+        assert gap.subresource in ("", *kind.strategy.subresources, *kind.strategy.actions)
         type_ = type_of(kind.api_version, kind.name)
+        if gap.subresource == "token":
+            type_ = type_of("authentication.k8s.io/v1", "TokenRequest")
         for name in gap.field.split(".") if gap.field and type_ else ():
             assert type_
             type_ = (type_.element or type_).fields[name].type

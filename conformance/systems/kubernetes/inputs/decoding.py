@@ -16,8 +16,9 @@ from kubeproof.conformance.systems.kubernetes.inputs.ownership import has_pods
 from kubeproof.conformance.systems.kubernetes.objects.confidential import find_confidential
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref_of
 from kubeproof.impl.apiserver.registry.horizontal_pod_autoscaler import HORIZONTAL_POD_AUTOSCALER
-from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, repeated_keys, type_of
+from kubeproof.impl.apiserver.schema import NotDecodable, Type, decode, drop_gated_fields, repeated_keys, type_of
 from kubeproof.impl.apiserver.strategy import Kind, Object
+from kubeproof.impl.release import MIXED, Behaviour, Release
 
 HOOK = "helm.sh/hook"
 HOOK_DELETION = "helm.sh/hook-delete-policy"
@@ -60,6 +61,7 @@ class Decoder:
     resources: Collection[str] = DECISIVE
     is_strict: bool = True
     """Whether an unknown field in a manifest is an error, as it is for `kubectl apply`. In a saved object it never is."""
+    release: Release = MIXED
     ignored: Counter[str] = field(default_factory=Counter)
     """Custom resources, webhooks and admission policies, by kind."""
     custom: list[tuple[Ref, Manifest]] = field(default_factory=list)
@@ -109,6 +111,8 @@ class Decoder:
             remark = f"{manifest} is read as {kind.api_version}: since Kubernetes {removed} a cluster rejects {version}"
             self.remarks.setdefault(f"{version} {kind.name}", f"{manifest.origin}: {remark}")
             manifest = versions.converted(manifest, kind)
+        for name in drop_gated_fields(manifest.value, type_of(kind.api_version, kind.name), self.release):
+            self._note_dropped(manifest, name)
         try:
             value, problems = decode(manifest.value, kind.api_version, kind.name)
         except NotDecodable as error:
@@ -133,9 +137,17 @@ class Decoder:
             metadata.pop("namespace", None)  # as the API server does; charts often have one
         metadata.pop("managedFields", None)
         kind.strategy.default(value)
+        if kind.name == "StatefulSet" and not self.release.has(Behaviour.STATEFUL_SET_MAX_UNAVAILABLE):
+            limits = value["spec"]["updateStrategy"].get("rollingUpdate") or {}
+            if limits.pop("maxUnavailable", None) is not None:
+                self._note_dropped(manifest, "maxUnavailable")
         if kind.name == HORIZONTAL_POD_AUTOSCALER.name:  # Both versions are stored as the later one.
             kind, value = HORIZONTAL_POD_AUTOSCALER, kind.strategy.stored(value)
         return Found(kind, value | {"apiVersion": kind.api_version, "kind": kind.name}, manifest.origin, is_saved)
+
+    def _note_dropped(self, manifest: Manifest, name: str) -> None:
+        remark = f"ignored {name}, which Kubernetes {self.release} drops with its default feature gates"
+        self.remarks.setdefault(f"dropped {name}", f"{manifest.origin}: {manifest}: {remark}")
 
     def _check_fields(self, manifest: Manifest, type_: Type | None, is_saved: bool) -> None:
         """A cluster may be newer than the reference, so it may have saved other fields."""

@@ -10,6 +10,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.references import Reference
 from kubeproof.conformance.systems.kubernetes.invariants import Invariant
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.impl.apiserver.registry.kinds import KINDS
+from kubeproof.impl.release import MIXED, Release
 
 Scores = Literal["even", "any"]
 READABLE = tuple(kind for kind in KINDS if kind.plural in (*DECISIVE, "configmaps", "ingresses", "networkpolicies"))
@@ -60,3 +61,4 @@ class Problem:
     """The hazards of traffic.py that are violations, and not notes."""
     strict: bool = False
     """Whether a loss that no placement avoids is a violation."""
+    release: Release = MIXED

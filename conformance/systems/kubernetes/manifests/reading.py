@@ -36,6 +36,8 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.impl.apiserver.label_selectors import selector_of
+from kubeproof.impl.release import MIXED
+from kubeproof.impl.release import Release as KubernetesRelease
 
 NAMED_MAX = 5
 OF_NODES = ("Pod", "ReplicaSet", "ControllerRevision", "PersistentVolume", "CSINode", "VolumeAttachment")
@@ -92,6 +94,7 @@ def read_inputs(
     resources: Collection[str] = (),
     is_strict: bool = True,
     kinds: Sequence[Description] = (),
+    release: KubernetesRelease = MIXED,
 ) -> Inputs:
     """Read manifests or a dump, and the `deployed` version if there is one. Raises InvalidInput and LimitReached.
 
@@ -99,8 +102,8 @@ def read_inputs(
     """
     if [*paths, *deployed].count("-") > 1:
         raise InvalidInput("-", None, "expected standard input only once")
-    decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict)
-    old_decoder = Decoder(decoder.resources, is_strict=False)
+    decoder = Decoder((*DECISIVE, *WEBHOOKS.values(), *resources), is_strict, release)
+    old_decoder = Decoder(decoder.resources, is_strict=False, release=release)
     old = _version(expand(old_decoder.decoded(read_manifests(deployed, limits), namespace), old_decoder, kinds).objects)
     expansion = expand(decoder.decoded(read_manifests(paths, limits), namespace), decoder, kinds)
     given = expansion.objects + take_selected_hooks(decoder, expansion.objects, namespace)

@@ -6,6 +6,7 @@ from typing import Annotated, Literal
 
 import msgspec
 
+from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.systems.kubernetes.inputs.descriptions import Description
 
 Count = Annotated[int, msgspec.Meta(ge=1)]
@@ -32,6 +33,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     scores: Literal["even", "any"] = "even"
     seed: int = 0
     ignore_unknown_fields: bool = False
+    release: GivenRelease = None
     kinds: list[Description] = []
 
     @property

@@ -29,9 +29,11 @@ from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.server import ApiServer
 from kubeproof.impl.apiserver.server_endpoints import register
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.client.requests import Object
 from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.store import Options, Server, StoreError
 from kubeproof.impl.store.records import Event as StoreEvent
 from kubeproof.impl.store.records import EventType
@@ -175,6 +177,7 @@ class Api(Program):
     has_repeated: bool = False
     has_backup: bool = False
     cancels_watches: bool = True
+    release: Release = MIXED
 
     def initial(self) -> Stored:
         return Stored(seen=((),) * self.lagging)
@@ -223,7 +226,7 @@ class Api(Program):
     @cached_property
     def first(self) -> Mapping[str, str]:
         """The stored objects at the beginning."""
-        return _first(self.setup)
+        return _first(self.setup, self.release)
 
     def _merged(self, log: Iterable[Changes]) -> tuple[Changes, ...]:
         """Merge all writes into one, and omit the changes that were undone."""
@@ -309,7 +312,8 @@ class _Running:
         return self._other
 
     def _started(self) -> ApiServer:
-        return ApiServer(self._run(storage.WatchCaches.start(self._api.history, self._api.bugs)), bugs=self._api.bugs)
+        caches = self._run(storage.WatchCaches.start(self._api.history, self._api.bugs))
+        return ApiServer(caches, bugs=self._api.bugs, settings=Settings(release=self._api.release))
 
     def handle(self, sent: Sent) -> Response:
         """Serve a request."""
@@ -392,10 +396,10 @@ def _change(event: StoreEvent) -> tuple[str, str | None]:
     return key, json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
 
 
-def _first(setup: Sequence[Sent | Callable[[Answers], Sent]]) -> Mapping[str, str]:
+def _first(setup: Sequence[Sent | Callable[[Answers], Sent]], release: Release) -> Mapping[str, str]:
     """Send the setup requests, which must succeed, to a new API server. Return the stored objects."""
     store = Server.alone()
-    server = ApiServer(storage.WatchCaches(store.store.revision))
+    server = ApiServer(storage.WatchCaches(store.store.revision), settings=Settings(release=release))
     stored: dict[str, str | None] = {}
 
     def answer(request: StoreRequest) -> StoreResponse | StoreError:

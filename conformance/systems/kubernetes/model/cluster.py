@@ -14,6 +14,7 @@ from kubeproof.conformance.run.names import require_known
 from kubeproof.conformance.systems.kubernetes.model.api import Answers, Sent, View
 from kubeproof.conformance.systems.kubernetes.model.programs import Program
 from kubeproof.impl.controllers.fixes import KNOWN_FIXES, Fixes
+from kubeproof.impl.release import MIXED, Release
 
 Switches = TypeVar("Switches")
 
@@ -54,7 +55,9 @@ class Cluster(NamedTuple):
 class Bugs:
     """The injected bugs and the enabled fixes of an exploration. `fixes` is a comma-separated list."""
 
-    def __init__(self, names: Iterable[str] = (), fixes: str = "") -> None:
+    def __init__(self, names: Iterable[str] = (), fixes: str = "", release: Release = MIXED) -> None:
+        self.release = release
+        """The release into which they are injected."""
         self._names = frozenset(names)
         fixed = fixes.split(",") if fixes else []
         require_known("options.fixes", fixed, KNOWN_FIXES)

@@ -35,6 +35,7 @@ from kubeproof.impl.client.informer import News, after_a_break, at_the_start
 from kubeproof.impl.client.process import Requests
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.client.workers import Workers, WorkersState
+from kubeproof.impl.release import MIXED, Release
 
 SHORT_S = 1
 """A requeue delay below this many seconds may expire at any moment, even in a model without a clock."""
@@ -89,6 +90,7 @@ class Manager(Program):
     agent: str = "kube-controller-manager"
     outside: Outside = NOTHING
     kept_by: str = ""
+    release: Release = MIXED
 
     def initial(self) -> Managing:
         return Managing(None, outside=self.outside.initial())
@@ -158,7 +160,7 @@ class Manager(Program):
         return self.controllers(self.outside.restore(state.outside))
 
     def _start(self, state: Managing, server: int, now: float) -> Work:
-        workers = Workers(self._controllers(state), self.bugs)
+        workers = Workers(self._controllers(state), self.bugs, release=self.release)
         pending = []
         for path, resource in self.watched.items():
             new = yield from opened(path, at_the_start(self.bugs), server, now)
@@ -194,7 +196,7 @@ class Manager(Program):
 
     def _restored(self, state: Managing, controllers: Sequence[Controller]) -> Workers:
         assert state.workers is not None
-        workers = Workers(controllers, self.bugs)
+        workers = Workers(controllers, self.bugs, release=self.release)
         workers.restore(state.workers, api.START)
         return workers
 

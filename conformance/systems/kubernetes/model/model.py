@@ -32,6 +32,7 @@ from kubeproof.impl.cloud.bugs import KNOWN_BUGS as CLOUD_BUGS
 from kubeproof.impl.control_plane.bugs import RELEASED_NAMES
 from kubeproof.impl.controllers.bugs import KNOWN_BUGS as CONTROLLER_BUGS
 from kubeproof.impl.node.bugs import KNOWN_BUGS as NODE_BUGS
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 from kubeproof.impl.scheduler.framework.bugs import KNOWN_BUGS as PLUGIN_BUGS
 
@@ -57,6 +58,7 @@ def model(
     bugs: Sequence[str] = (),
     fixes: str = "",
     without: str = "",
+    release: Release = MIXED,
 ) -> Model:
     """Build the model of a cluster, with faults beside its own.
 
@@ -67,7 +69,7 @@ def model(
     """
     require_known("options.without", [without] if without else [], RELEASED_NAMES)
     require_known("bugs", bugs, KNOWN_BUGS)
-    injected = Bugs(bugs, fixes)
+    injected = Bugs(bugs, fixes, release)
     faults = {"crashes": crashes, "breaks": breaks, "lost answers": lost_answers}
     definition = _with_faults(cluster, CLUSTERS[cluster](injected), {name: count for name, count in faults.items() if count})
     if late and any(isinstance(each, Manager) and each.outside is not NOTHING for each in definition.programs.values()):
@@ -84,11 +86,13 @@ def model(
         has_backup=RESTORES in definition.budgets,
         cancels_watches=definition.cancels_watches,
         is_normalized=definition.is_normalized,
+        release=release,
     )
     budgets: dict[str, int | None] = {**definition.budgets}
     if late:
         budgets[LATE] = late
-    system = Programs({API: server, **definition.programs}, has_late_writes=LATE in budgets)
+    programs = {name: set_release(program, release) for name, program in definition.programs.items()}
+    system = Programs({API: server, **programs}, has_late_writes=LATE in budgets)
     return Model(
         system,
         system.names,
@@ -152,6 +156,17 @@ def _promised(server: Api, names: Sequence[str], cluster: Cluster, faults: tuple
         return promise.begins(dict(zip(names, states, strict=True)))
 
     return {"recoverable": (Recoverable(promise.id, promise.sentence, holds, begins, faults),)}
+
+
+def set_release(program: Any, release: Release) -> Any:
+    """Return a component as it is in a release. It may be wrapped by others."""
+    if isinstance(program, Manager):
+        return replace(program, release=release)
+    if isinstance(program, SchedulerProgram):
+        return replace(program, configuration=program.configuration.with_release(release))
+    if hasattr(program, "program"):
+        return replace(program, program=set_release(program.program, release))
+    return program
 
 
 vars(model)["choices"] = {"cluster": tuple(CLUSTERS)}

@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.execution import CRASH, E
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.conformance.systems.kubernetes.scripted.scripts import SCRIPTS
 from kubeproof.conformance.systems.kubernetes.scripted.watches import DELAY, DISCONNECT, EXPIRE
+from kubeproof.impl.release import MIXED, Release
 
 FAULTS = "faults"
 
@@ -93,6 +94,7 @@ def model(
     crashes: bool = False,
     errors: bool = False,
     fixed: bool = False,
+    release: Release = MIXED,
 ) -> Model:
     """Build the model of a script. An execution has at most so many `faults`, of the kinds that are switched on.
 
@@ -101,7 +103,9 @@ def model(
     released = SCRIPTS[script]()
     explored = (released.fixed or released) if fixed else released
     chosen = {RACE: races, DELAY: delays, EXPIRE: breaks, DISCONNECT: breaks, CRASH: crashes, ERROR: errors}
-    executions = Executions(explored, frozenset([kind for kind, is_on in chosen.items() if is_on]), faults)
+    executions = Executions(
+        explored._replace(release=release), frozenset([kind for kind, is_on in chosen.items() if is_on]), faults
+    )
     rules = {rule.id: rule.sentence for rule in executions.script.rules}
     idle = {QUIESCENT: "The processes run out of work when nothing changes."}
     return Model(

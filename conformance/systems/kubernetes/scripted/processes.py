@@ -23,11 +23,13 @@ def starts(script: Script, history: History) -> dict[str, Start]:
     """Return the function that starts each process, by the name of the process."""
     found: dict[str, Start] = {}
     if script.controllers:
-        found[MANAGER] = partial(ControllerManager, script.controllers)
+        found[MANAGER] = partial(ControllerManager, script.controllers, release=script.release)
     if script.cloud_controllers:
-        found[USER_AGENT] = partial(ControllerManager, script.cloud_controllers(history.cloud), user_agent=USER_AGENT)
+        found[USER_AGENT] = partial(
+            ControllerManager, script.cloud_controllers(history.cloud), user_agent=USER_AGENT, release=script.release
+        )
     if script.scheduler:
-        found[SCHEDULER] = partial(SchedulerProcess, min, configuration=script.scheduler)
+        found[SCHEDULER] = partial(SchedulerProcess, min, configuration=script.scheduler.with_release(script.release))
     for node, machine in history.machines.items():
         found[KUBELET + node] = partial(Kubelet if script.has_heartbeats else _without_heartbeats, machine)
     return found

@@ -18,6 +18,7 @@ from kubeproof.impl.apiserver.webhook_calls import Call, Result
 from kubeproof.impl.client.controller import Controller
 from kubeproof.impl.client.requests import Resource
 from kubeproof.impl.cloud import Cloud
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.configuration import Configuration
 
 CLUSTER_WIDE = (
@@ -123,6 +124,7 @@ class Script(NamedTuple):
     """The rules that Kubernetes does not keep under this script. They are reported as hazards, and never as holding."""
     fixed: Script | None = None
     """The same script with processes that are better than the release, and keep these rules as well."""
+    release: Release = MIXED
 
     def as_released(self, hazards: Sequence[Rule], **processes: Any) -> Script:
         """Return the script with the processes of the release in place of fixed ones, so that some rules become hazards."""

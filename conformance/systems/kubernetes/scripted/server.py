@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.impl.apiserver.admission.service_addresses import repair
 from kubeproof.impl.apiserver.bugs import NO_BUGS
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.webhook_calls import Calls, Webhooks
 from kubeproof.impl.client.times import timestamp
 from kubeproof.impl.store import Server
@@ -45,7 +46,13 @@ class Api(ReportingServer):
         self._unobserved: list[Event] = []
         store = _copy_store(setup)
         options = {"store": store, "bugs": NO_BUGS, "access": script.access, "bootstraps": False}
-        super().__init__(lambda: timestamp(history.now), Random(store.store.revision - 1), self._add, **options)
+        super().__init__(
+            lambda: timestamp(history.now),
+            Random(store.store.revision - 1),
+            self._add,
+            settings=Settings(release=script.release),
+            **options,
+        )
 
     def handle(self, request: Request, webhooks: Webhooks = Webhooks.SKIPPED) -> Response:
         """Serve a request, with the webhooks of the script."""
@@ -58,7 +65,7 @@ class Api(ReportingServer):
     def copy(self, now: float, report: Callable[[Write], None]) -> ReportingServer:
         """Return a server with the same objects and a clock that stands, whose writes are no part of the history."""
         options = {"store": _copy_store(self), "bugs": NO_BUGS, "access": self._access, "bootstraps": False}
-        return ReportingServer(lambda: timestamp(now), Random(self.revision), report, **options)
+        return ReportingServer(lambda: timestamp(now), Random(self.revision), report, settings=self._settings, **options)
 
     def before_access(self, request: Any) -> Any:
         """Return the results of webhooks, which an operation requests as it does the responses of the store."""

@@ -84,7 +84,7 @@ class LiveCluster:
             plan.masters, plan.nodes, is_external, bugs, live.begin_s, live.without, token_key=live.token_key, libraries=LIBRARIES
         )
         access = Access(live.authorization or OPEN.authorization, live.admin_token_sha256 or "")
-        self._cluster = Cluster(self.world, options._replace(access=access, hashed=hashed), self._recording)
+        self._cluster = Cluster(self.world, options._replace(access=access, hashed=hashed, release=plan.release), self._recording)
         self._report = report
         self.world.after(ELECTED_MS, Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened).start)
 

@@ -9,11 +9,13 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 
+from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.simulation import read_plan, require_between
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.impl.control_plane.bugs import NAMES
 from kubeproof.impl.control_plane.faults import FAULTS, LEFT_OUT
 from kubeproof.impl.control_plane.workloads import WORKLOADS
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.sim.world import SEED_MAX
 
 ALL = "all"
@@ -32,10 +34,14 @@ class Plan(NamedTuple):
     topology: str = "stacked"
     bugs: tuple[str, ...] = ()
     workload: tuple[str, ...] = ()
+    release: Release = MIXED
 
     def options(self) -> dict[str, Any]:
         """Return the plan as the options of a trace's header."""
-        return {"simulation": "cluster", **self._asdict()}
+        options = {"simulation": "cluster", **self._asdict()}
+        if self.release is MIXED:
+            del options["release"]  # Stored Runs without the key must replay byte for byte.
+        return options
 
 
 def plan_of(
@@ -47,6 +53,7 @@ def plan_of(
     bugs: Collection[str] = (),
     workload: Collection[str] = (),
     option: str = "--faults",
+    release: GivenRelease = None,
 ) -> Plan:
     """Check the parameters. Raises InvalidInput. `option` is the name under which faults are given."""
     for name, value, least, most in (
@@ -64,7 +71,7 @@ def plan_of(
         if unknown := sorted({*given} - {*known}):
             raise InvalidInput(where, None, f"unknown: {', '.join(unknown)} (known: {', '.join(known)})")
     chosen = tuple(name for name in FAULTS if name in names)
-    return Plan(masters, nodes, seed, chosen, topology, tuple(sorted(bugs)), tuple(sorted({*workload})))
+    return Plan(masters, nodes, seed, chosen, topology, tuple(sorted(bugs)), tuple(sorted({*workload})), read_release(release))
 
 
 def plan_from(options: Mapping[str, Any]) -> Plan:

@@ -16,6 +16,7 @@ from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import run_format
 from kubeproof.conformance.run.verdict import shortened
+from kubeproof.impl.release import MIXED
 
 NAME = "kubernetes-answers"
 BEGINS = '"format":"kubernetes-answers" (recorded answers of Kubernetes)'
@@ -41,10 +42,8 @@ def is_of(component: str) -> Callable[[bytes], bool]:
 
 def remark(line: bytes) -> str:
     """Return a note if the recording is of another Kubernetes version, whose fields and defaults may differ legitimately."""
-    from kubeproof.impl.apiserver.discovery import VERSION
-
     recorded = str(_header(line).kubernetes or "")
-    minor = f"v{VERSION['major']}.{VERSION['minor']}"
+    minor = f"v{MIXED.api}"
     if not recorded or f"{recorded}.".startswith(f"{minor}."):
         return ""
     return f"the responses are those of Kubernetes {shortened(recorded)}, the reference gives those of {minor}"

@@ -12,6 +12,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 
 from kubeproof.impl.apiserver.access import Authorization
 from kubeproof.impl.apiserver.webhook_calls import Outcome
+from kubeproof.impl.release import Release
 
 Natural = Annotated[int, Meta(ge=0, le=2**63 - 1)]
 
@@ -28,6 +29,8 @@ class Options(Struct, kw_only=True):
     revision: Natural = 1
     authorization: Authorization = "AlwaysAllow"
     admin_token_sha256: str = ""
+    release: Release | UnsetType = UNSET
+    """The release of Kubernetes that was served, unless it was the mix."""
     hides_values: bool | UnsetType = UNSET
     """Whether confidential values are placeholders."""
 

@@ -16,6 +16,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json, re
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.apiserver.quantities import parse
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.client.requests import (
     NAMESPACES,
@@ -32,6 +33,7 @@ from kubeproof.impl.client.view import View, key_of
 from kubeproof.impl.controllers.kinds import BY_NAME
 from kubeproof.impl.controllers.options import DEFAULT
 from kubeproof.impl.controllers.resource_quota import resource_quota
+from kubeproof.impl.release import MIXED, Release
 
 RESOURCES = {kind: stored.resource for (_, kind), stored in BY_NAME.items()}
 """The built-in kinds by their names."""
@@ -58,10 +60,10 @@ CHECK_EVERY = 100
 class Api:
     """A server with the objects that admission reads. Calls leave it as it was, and raise LimitReached."""
 
-    def __init__(self, objects: Sequence[Json], limits: Limits | None = None) -> None:
+    def __init__(self, objects: Sequence[Json], limits: Limits | None = None, release: Release = MIXED) -> None:
         self._limits = limits or Limits()
         self._requests = 0
-        self._server = Alone(lambda: LONG_AGO, Random(0), libraries=LIBRARIES)
+        self._server = Alone(lambda: LONG_AGO, Random(0), libraries=LIBRARIES, settings=Settings(release=release))
         self._prepared: set[tuple[str, str]] = set()
         self._admitted: dict[str, Json | str] = {}
         self.quotas: dict[str, list[Json]] = {}
@@ -197,9 +199,9 @@ def resource_of(value: Json) -> Resource:
     return resource._replace(group_version=f"/apis/{version}") if version and "/" in version else resource
 
 
-def view_of(objects: Iterable[Json]) -> View:
+def view_of(objects: Iterable[Json], release: Release = MIXED) -> View:
     """A view of built-in objects, for a controller."""
-    view = View()
+    view = View(release)
     for value in objects:
         view.put(RESOURCES[value["kind"]], key_of(value), value)
     return view

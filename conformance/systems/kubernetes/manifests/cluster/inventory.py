@@ -49,7 +49,7 @@ class Inventory:
         # A new version replaces a whole release, but only a part of a cluster.
         removed = set() if self.is_dump else old.keys() - new.keys()
         self.objects = [each for ref, each in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
-        self.api = Api(self.objects, limits)
+        self.api = Api(self.objects, limits, problem.release)
         self.nodes = [_node(each) for each in self.of_kind("Node")]
         if not self.nodes:
             raise InvalidInput("manifests", None, "expected at least one Node")

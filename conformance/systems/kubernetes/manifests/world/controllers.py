@@ -30,6 +30,7 @@ from kubeproof.impl.controllers.deployment import DEPLOYMENT
 from kubeproof.impl.controllers.job import JOB
 from kubeproof.impl.controllers.replica_set import replica_set
 from kubeproof.impl.controllers.stateful_set import stateful_set
+from kubeproof.impl.release import Release
 
 Objects = tuple[int, ...]
 """The numbers of a workload's objects: itself, then its ReplicaSets or ControllerRevisions."""
@@ -93,7 +94,8 @@ class Plan(NamedTuple):
 class Controllers:
     """The controllers of a group's workloads."""
 
-    def __init__(self, workloads: Sequence[Workload], templates: Templates, effort: Effort) -> None:
+    def __init__(self, workloads: Sequence[Workload], templates: Templates, effort: Effort, release: Release) -> None:
+        self._release = release
         self._workloads = workloads
         self._templates = templates
         self._effort = effort
@@ -183,7 +185,7 @@ class Controllers:
 
     def _reconciled(self, workload: int, values: list[Json], position: int, pods: list[Json], nodes: Sequence[Json] = ()) -> Plan:
         self._effort.spend(CALL + 2 * len(pods) + len(nodes))
-        view = view_of([*values, *pods, *nodes])
+        view = view_of([*values, *pods, *nodes], self._release)
         controller = self._by_kind[values[position]["kind"]]
         self._ties = []
         step = controller.reconcile(view, None, key_of(values[position]), NOW)

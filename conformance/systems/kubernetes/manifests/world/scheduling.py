@@ -33,6 +33,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.crowding import Cr
 from kubeproof.conformance.systems.kubernetes.manifests.world.templates import Template, Templates
 from kubeproof.conformance.systems.kubernetes.manifests.world.topology import AS_SEEN, Topology
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
+from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.framework import Candidate, Decision, NodeInfo, PodInfo, Profile, Snapshot, schedule
 from kubeproof.impl.scheduler.framework.snapshot import Objects
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
@@ -88,8 +89,8 @@ class Question(NamedTuple):
     budgets: Statuses
 
 
-def _profile(scores: Scores, *, has_room: bool = True) -> Profile:
-    whole = DEFAULT_PROFILE._replace(percentage_of_nodes_to_score=100)
+def _profile(scores: Scores, release: Release, *, has_room: bool = True) -> Profile:
+    whole = DEFAULT_PROFILE._replace(percentage_of_nodes_to_score=100, release=release)
     unused = {"even": BY_LOAD, "any": [each.name for each in whole.score]}[scores]
     whole = whole._replace(weights=dict(whole.weights) | dict.fromkeys(unused, 0))
     # One plugin stays, as a profile without scores takes the first node that fits.
@@ -124,8 +125,10 @@ class Scheduling:
         self._topology = topology
         self._crowding = crowding
         self._effort = effort
-        self._without_room = _profile("any", has_room=False)
-        self._profile = self._without_room if crowding.mode == "merged" else _profile(inventory.problem.scores)
+        self._without_room = _profile("any", inventory.problem.release, has_room=False)
+        self._profile = (
+            self._without_room if crowding.mode == "merged" else _profile(inventory.problem.scores, inventory.problem.release)
+        )
         self._namespaces = inventory.api.namespaces()
         self._seen, self._outlooks = Memo(self._as_seen), Memo(self._decided)
         self._infos, self._pods, self._objects = Memo(self._info), Memo(self._pod), Memo(self._objects_for)

@@ -84,7 +84,7 @@ class World:
         self.templates = Templates(inventory, group)
         self.endpoints = Endpoints(group, self.templates, self.hosts)
         self.gates = Gates(inventory, group, self.endpoints, is_only_installed=len(scope.stages) == 1)
-        self.controllers = Controllers(group.workloads, self.templates, effort)
+        self.controllers = Controllers(group.workloads, self.templates, effort, inventory.problem.release)
         self.budgets = Budgets(group.budgets, inventory.api, self.templates, self.controllers, self.hosts, effort)
         self.crowding = Crowding(scope.capacity, self.topology, self.hosts, mode, traits.peak)
         self.scheduling = Scheduling(inventory, group, self.templates, self.hosts, self.topology, self.crowding, effort)

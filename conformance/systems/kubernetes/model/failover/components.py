@@ -34,7 +34,9 @@ from kubeproof.impl.node.containers import Run
 from kubeproof.impl.node.images import Behaviour
 from kubeproof.impl.node.kubelet import heartbeats, pods_controller
 from kubeproof.impl.node.pods import cared_for
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
+from kubeproof.impl.scheduler.configuration import Configuration
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.claims import BIND_COMPLETED
 from kubeproof.impl.scheduler.scheduler import Scheduler
@@ -95,8 +97,8 @@ class _Session(View):
     Node Leases are not stored. They are made up on demand: a reachable kubelet has always just renewed its own.
     """
 
-    def __init__(self, ask: Ask, node: str = "") -> None:
-        super().__init__()
+    def __init__(self, ask: Ask, node: str = "", release: Release = MIXED) -> None:
+        super().__init__(release)
         self._ask = ask
         self._node = node
         self.now = NOW
@@ -144,10 +146,10 @@ class _Session(View):
         return {"kind": "Lease", "metadata": {"uid": node}, "spec": {"renewTime": micro_timestamp(renewed)}}
 
 
-def reconcile(controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, has_timeouts: bool = True) -> End:
+def reconcile(release: Release, controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, has_timeouts: bool = True) -> End:
     """Let a controller of kube-controller-manager sync a key. Without timeouts it does so once, at the time of the clock."""
     workers = Workers([controller], bugs)
-    session = _Session(ask)
+    session = _Session(ask, release=release)
     if not has_timeouts:
         session.now = next((clock.value["time"] for clock in ask(Select(CLOCKS, everything, None))), NOW)
     session.run(workers, key, "kube-controller-manager", WAITS_MAX if has_timeouts else 0)
@@ -156,9 +158,9 @@ def reconcile(controller: Controller, bugs: Bugs, key: Hashable, ask: Ask, *, ha
     return End(awaited, is_requeued=workers.next_time() is not None)
 
 
-def monitor_nodes(controller: Controller, ask: Ask) -> End:
+def monitor_nodes(release: Release, controller: Controller, ask: Ask) -> End:
     """Let the node lifecycle controller, which has known all nodes while they were healthy, watch them for a grace period."""
-    session = _Session(ask)
+    session = _Session(ask, release=release)
     workers = Workers([controller], Bugs(own_writes_not_awaited=True))
     for node in session.all(NODES):
         healthy = node | {"spec": {}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}
@@ -231,13 +233,13 @@ def _bind(claim: Object) -> Object:
     return claim | {"metadata": metadata, "spec": claim["spec"] | {"volumeName": metadata["name"]}}
 
 
-def schedule(name: str, node: str, ask: Ask) -> End:
+def schedule(release: Release, name: str, node: str, ask: Ask) -> End:
     """Let the scheduler bind a pod, if this node is among the best ones.
 
     It is the scheduler as released, which takes a binding without a response for one that has failed.
     """
-    session = _Session(ask)
-    scheduler = Scheduler(bugs=AS_RELEASED)
+    session = _Session(ask, release=release)
+    scheduler = Scheduler(Configuration().with_release(release), AS_RELEASED)
     others: Iterable[Any] = [
         placement.value | {"metadata": {"namespace": "default", "name": f"placed-{number}", "uid": f"placed-{number}"}}
         for number, placement in enumerate(ask(PLACED))

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import cache
+from itertools import permutations
 from typing import Any, cast
 
 from msgspec.structs import replace
@@ -33,6 +34,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.steps import A_USER
 from kubeproof.conformance.systems.kubernetes.model.failover.syncs import MANAGER, SCHEDULER, Lost, Task
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import NAME
 from kubeproof.conformance.systems.kubernetes.model.leadership import Leases, acquired
+from kubeproof.impl.release import Behaviour
 
 CRASH = "crash"
 PAUSE = "pause"
@@ -95,6 +97,22 @@ class Faults:
                     continue
                 for effect, _ in prefixes(sync.effect)[1:]:
                     yield steps.taken(Move(name, deposed, sync.task, effect, costs=FAULTS))
+            if process == SCHEDULER and not steps.syncs.release.has(Behaviour.SCHEDULER_STARTS_CONSISTENTLY):
+                yield from self._start_stale_scheduler(name, state, deposed)
+
+    def _start_stale_scheduler(self, name: str, state: State, deposed: State) -> Iterator[Move]:
+        """Yield the takeovers in which the new scheduler lists from an API server that lacks the last binding of the old one.
+
+        The model has no cache for the scheduler. So its next binding is decided in the state before, and is then in flight.
+        """
+        if self._masters == 1 or not deposed.left.delays:
+            return
+        bindings = [sync for sync in self._steps.possible(state) if sync.task.process == SCHEDULER]
+        for last, stale in permutations(bindings, 2):
+            if last.task.name != stale.task.name:
+                _, requests = prefixes(stale.effect)[0]
+                delay = Delay(CURRENT, stale.task, "", requests)
+                yield self._steps.taken(Move(name, deposed, last.task, last.effect, begun=delay, costs=FAULTS))
 
     def _unanswered(self, name: str, state: State, after: State) -> Iterator[Move]:
         """Yield the syncs of which one write gets no response: it was applied, or is lost, or will be applied."""

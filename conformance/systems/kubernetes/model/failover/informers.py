@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import P
 from kubeproof.conformance.systems.kubernetes.model.lazy_delivery import LazyDelivery
 from kubeproof.conformance.systems.kubernetes.model.leadership import LEASES, Leading, Leases
 from kubeproof.conformance.systems.kubernetes.model.manager import Manager, Managing
-from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, describe
+from kubeproof.conformance.systems.kubernetes.model.model import CHAIN_MAX, describe, set_release
 from kubeproof.conformance.systems.kubernetes.model.narration import narrate
 from kubeproof.conformance.systems.kubernetes.model.normalization import without_old_status
 from kubeproof.conformance.systems.kubernetes.model.objects import ACCOUNT, DEFAULT, LABELS, new, new_node
@@ -32,6 +32,7 @@ from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.requests import PODS, REPLICA_SETS
 from kubeproof.impl.controllers.bugs import Bugs as ControllerBugs
 from kubeproof.impl.controllers.replica_set import replica_set
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.bugs import Bugs as SchedulerBugs
 
 POD = {
@@ -57,6 +58,7 @@ def model(
     symmetry: bool,
     every_order: bool,
     bugs: Sequence[str],
+    release: Release = MIXED,
 ) -> Model:
     """Build the model. Control-plane nodes suffer `fault` up to `faults` times, while users delete pods and scale.
 
@@ -76,7 +78,7 @@ def model(
         for lock, (name, component) in enumerate({"manager": manager, "scheduler": scheduler}.items()):
             program = component if every_order else LazyDelivery(component, without_old_status)
             may_crash = fault in ("crash", "partition")
-            programs[f"{name} {master}"] = Leading(program, f"{name} {master}", lock, may_crash=may_crash)
+            programs[f"{name} {master}"] = Leading(set_release(program, release), f"{name} {master}", lock, may_crash=may_crash)
 
     def operations(view: View) -> Iterator[tuple[Event, Sent]]:
         if deletions:
@@ -87,7 +89,7 @@ def model(
                 yield Event("scale", costs="scalings"), send("PATCH", REPLICA_SET, {"spec": {"replicas": count}})
 
     watches = {name: program.paths for name, program in programs.items()}
-    server = Api(setup, watches, is_normalized=True, operations=operations)
+    server = Api(setup, watches, is_normalized=True, operations=operations, release=release)
     budgets = {"crashes": 0, "pauses": 0, "deletions": deletions, "scalings": scalings, LATE: 1 if fault == "partition" else 0}
     budgets["pauses" if fault == "pause" else "crashes"] = faults if fault != "none" else 0
     system = Programs({API: server, **programs}, has_late_writes=fault == "partition")

@@ -155,7 +155,10 @@ class _Narrator:
                 verb = "loses" if after else "regains"
                 return f"kubelet-{node}", f"the kubelet on {node} {verb} its connection to the API servers"
             case faults.CRASH | faults.PAUSE | faults.PARTITION | faults.MACHINE | faults.REPLACE:
-                return process, (f"{action}; then " if any(writes) else "") + self._deposed(move)
+                text = (f"{action}; then " if any(writes) else "") + self._deposed(move)
+                if move.begun is not None:
+                    text += f", lists from an API server that lacks that binding, and is about to {_intended(move.begun.items)}"
+                return process, text
             case faults.API_SERVER | faults.ETCD_LEADER:
                 return self._unanswered(move, action if any(writes) else "", state)
             case faults.RESTORE:

@@ -21,9 +21,11 @@ from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.bugs import Bugs
 from kubeproof.impl.apiserver.context import Context
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.client.requests import CRON_JOBS, Object, collection_of
 from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest
 
@@ -76,10 +78,10 @@ def storage_key(item: Item) -> str:
 class Api(Alone):
     """Serves requests about single objects. The entry points are `serve` and `evict`, which are memoized."""
 
-    def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
+    def __init__(self, bugs: Bugs, *, has_scalings: bool, release: Release = MIXED) -> None:
         self._has_scalings = has_scalings
         self._events: list[Event] = []
-        super().__init__(lambda: timestamp(NOW), Random(0), bugs=bugs)
+        super().__init__(lambda: timestamp(NOW), Random(0), bugs=bugs, settings=Settings(release=release))
         self.handle(ACCOUNT.request())
         self.serve = cache(self._renamed)
         self._by_shape = cache(self._served)

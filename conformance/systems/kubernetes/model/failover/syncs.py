@@ -102,7 +102,8 @@ class Syncs:
     """Runs the components on the objects of states."""
 
     def __init__(self, bugs: Bugs, *, has_scalings: bool) -> None:
-        self._api = Api(bugs.of(ServerBugs()), has_scalings=has_scalings)
+        self._api = Api(bugs.of(ServerBugs()), has_scalings=has_scalings, release=bugs.release)
+        self.release = bugs.release
         self._bugs = bugs
         self._dialogue = cache(lambda task: Dialogue(partial(self._with_aliases, task)))
         self._anonymous = cache(lambda task: Dialogue(self._function(task)))
@@ -141,7 +142,7 @@ class Syncs:
 
     def find_awaited(self, kind: str) -> frozenset[str]:
         """Return the collections whose writes the controller of a kind observes before it syncs the same key again."""
-        expects = self.make_controller(kind).expects if kind in OWNERS else None
+        expects = self.make_controller(kind).find_awaited(self.release) if kind in OWNERS else None
         return ALL_CACHED if expects is None else frozenset([resource.plural for resource in expects])
 
     def sent(self, items: Items, request: Item) -> Effect:
@@ -260,16 +261,18 @@ class Syncs:
 
     def _function(self, task: Task) -> Callable[[Ask], End]:
         if task.kind == SCHEDULER:
-            return partial(components.schedule, task.name, task.node)
+            return partial(components.schedule, self.release, task.name, task.node)
         if task.kind == KUBELET:
             return partial(components.sync_pod, self._bugs.of(NodeBugs()), task.node, task.name)
         if task.kind == HEARTBEAT:
             return partial(components.report_node, task.node)
         controller = self.make_controller(task.kind)
         if task.kind == NODE_MONITOR:
-            return partial(components.monitor_nodes, controller)
+            return partial(components.monitor_nodes, self.release, controller)
         has_timeouts = task.kind not in OWNERS or OWNERS[task.kind].has_timeouts
-        return partial(components.reconcile, controller, self._bugs.of(ClientBugs()), _key_of(task), has_timeouts=has_timeouts)
+        return partial(
+            components.reconcile, self.release, controller, self._bugs.of(ClientBugs()), _key_of(task), has_timeouts=has_timeouts
+        )
 
 
 def _key_of(task: Task) -> Hashable:

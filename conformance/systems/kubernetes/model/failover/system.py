@@ -38,6 +38,7 @@ from kubeproof.conformance.systems.kubernetes.model.model import KNOWN_BUGS
 from kubeproof.conformance.systems.kubernetes.model.programs import LAG
 from kubeproof.impl.client.bugs import Bugs as ClientBugs
 from kubeproof.impl.client.informer import NEWEST_STATE, after_a_break, at_the_start
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.bugs import AS_RELEASED
 from kubeproof.impl.scheduler.bugs import KNOWN_BUGS as SCHEDULER_BUGS
 
@@ -119,10 +120,11 @@ def model(
     outages: int = 0,
     fixes: str = "",
     when_scaled: str = DELETE,
+    release: Release = MIXED,
 ) -> Model:
     """Build the model. docs/failover.md explains the settings."""
     require_known("bugs", bugs, KNOWN_BUGS)
-    injected = Bugs(bugs, fixes)
+    injected = Bugs(bugs, fixes, release)
     chosen = _choose_workload(workload or "replicaset", when_scaled, scalings)
     replicas = max(replicas, chosen.replicas_min)
     deletions = max(deletions, chosen.deletions_min)
@@ -135,7 +137,7 @@ def model(
         raise InvalidInput("size.replicas", None, problem)
     lag = max(lag, pods) if lag else pods + 1
     # Scenario files pin their numbers of states, and Runs their steps: settings without a workload keep the model with informers.
-    has_informers = not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
+    has_informers = release is MIXED and not workload and fault in WITH_INFORMERS and (etcd, delays, outages) == ("stacked", 1, 0)
     workload = workload or "replicaset"
     if has_informers or every_order or OF_CACHES.intersection(bugs):
         from kubeproof.conformance.systems.kubernetes.model.failover import informers
@@ -147,7 +149,7 @@ def model(
                 field, None, f"expected workload=replicaset, outages=0 and a fault of {', '.join(WITH_INFORMERS)} {cause}"
             )
         sizes = masters, nodes, replicas, faults, deletions, scalings, lag
-        return informers.model(*sizes, fault, symmetry=symmetry, every_order=every_order, bugs=bugs)
+        return informers.model(*sizes, fault, symmetry=symmetry, every_order=every_order, bugs=bugs, release=release)
     is_node_fault = fault == of_faults.NODE
     left = Left(faults, delays, deletions, scalings, outages + faults if is_node_fault else outages)
     may_restore = fault == of_faults.RESTORE or (fault == of_faults.MACHINE and of_faults.loses_quorum(masters, faults, etcd))

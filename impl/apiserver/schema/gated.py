@@ -1,0 +1,29 @@
+"""Drops the fields whose feature gates are off, as kube-apiserver does without a warning (dropDisabledFields).
+
+The types omit these fields, so for a release that does not declare them they are unknown fields like any other.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from kubeproof.impl.apiserver.schema.types import Type
+from kubeproof.impl.release import GATED_FIELDS, Release
+
+
+def drop_gated_fields(value: Any, type_: Type | None, release: Release) -> list[str]:
+    """Remove them from a JSON value, and return their names."""
+    if type_ is None or release not in GATED_FIELDS:
+        return []
+    dropped = []
+    if isinstance(value, list):
+        for element in value:
+            dropped += drop_gated_fields(element, type_.element, release)
+    elif isinstance(value, dict) and type_.is_struct:
+        for name in [*value]:
+            if name in type_.fields:
+                dropped += drop_gated_fields(value[name], type_.fields[name].type, release)
+            elif f"{type_.name}.{name}" in GATED_FIELDS[release]:
+                del value[name]
+                dropped.append(name)
+    return dropped

@@ -1,0 +1,277 @@
+"""The releases of Kubernetes for which the reference can stand in, and the one table of what differs between them.
+
+Code never compares versions. It asks whether the release that it was given has a behaviour, as Kubernetes asks a feature gate:
+
+>>> Release.parse("v1.34.2").has(Behaviour.TERMINATING_REPLICAS)
+False
+
+The release is an argument of each process. It reaches a controller as `view.release`, a plugin of the scheduler as
+`profile.release`, and the API server as `settings.release`.
+
+docs/releases.md lists the differences that are not modelled, and CONTRIBUTING.md says how to add a release. Sources are paths in
+k8s.io/kubernetes at the versions in PATCHES, and k/k#N are its pull requests.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import Enum, StrEnum
+from typing import NamedTuple
+
+
+class Release(StrEnum):
+    """A minor release with its default feature gates. The members are in the order of their age, and Runs store their values."""
+
+    V1_34 = "1.34"
+    V1_35 = "1.35"
+    V1_36 = "1.36"
+    V1_37 = "1.37"
+    MIXED = "mixed"
+    """The default, which is no real release. Pinned counts, seeds and stored Runs depend on it, so it never changes."""
+
+    @classmethod
+    def parse(cls, given: object) -> Release:
+        """Read 1.34, v1.34, 1.34.2 or v1.34.2-eks-1, as a text or as the number that YAML makes of it. Raises ValueError."""
+        text = str(given).strip()
+        if text in (MIXED, MIXED.label):
+            return MIXED
+        found = re.fullmatch(r"[vV]?(\d+\.\d+)(\.(\d+|x)([-+][\w.+-]+)?)?", text)
+        if not found or found[1] not in SUPPORTED:
+            raise ValueError(f"expected {', '.join(SUPPORTED[:-1])} or {SUPPORTED[-1]}, got {text[:40]!r}")
+        return cls(found[1])
+
+    def has(self, behaviour: Behaviour) -> bool:
+        """Return whether this release behaves as a row of the table says."""
+        return self in behaviour.releases
+
+    @property
+    def api(self) -> Release:
+        """The real release that it claims to be."""
+        return Release.V1_36 if self is MIXED else self
+
+    @property
+    def git_version(self) -> str:
+        """The version that its API server and its kubelets report."""
+        return f"v{self.api}.{PATCHES[self.api]}"
+
+    @property
+    def label(self) -> str:
+        """Its name in results."""
+        if self is MIXED:
+            return "mixed (API and scheduler of 1.36, informers of 1.35, controllers' flaws of 1.34)"
+        return self.value
+
+
+MIXED = Release.MIXED
+PATCHES = {Release.V1_34: 3, Release.V1_35: 4, Release.V1_36: 3, Release.V1_37: 2}
+"""The patch of each release whose source the table follows."""
+SUPPORTED = tuple(PATCHES)
+
+
+class Row(NamedTuple):
+    """A behaviour that all releases have from `since` on. None means that no release has it yet.
+
+    `gates` are the feature gates that turn it on.
+    """
+
+    since: Release | None
+    sentence: str
+    source: str
+    is_in_mix: bool = False
+    gates: tuple[str, ...] = ()
+
+
+class Behaviour(Enum):
+    """The table. Each sentence says what a release with the behaviour does."""
+
+    def __init__(self, *_fields: object) -> None:
+        row: Row = self._value_
+        real = SUPPORTED[SUPPORTED.index(row.since) :] if row.since else ()
+        self.releases = frozenset((*real, MIXED) if row.is_in_mix else real)
+
+    # ---- clients and leader election
+
+    SCHEDULER_STARTS_CONSISTENTLY = Row(
+        Release.V1_35,
+        "A new scheduler starts with the latest state, not with that of an API server that lags.",
+        "client-go, features/known_features.go",
+        is_in_mix=True,
+        gates=("WatchListClient",),
+    )
+    MANAGERS_RELEASE_LEASES = Row(
+        None,
+        "A controller manager releases its Lease when it is stopped, as the scheduler does.",
+        "cmd/kube-controller-manager/app/controllermanager.go",
+        is_in_mix=True,
+        gates=("ControllerManagerReleaseLeaderElectionLockOnExit",),
+    )
+    LEASE_RELEASE_RETRIED = Row(
+        Release.V1_37,
+        "A leader retries the release of its Lease after a conflict.",
+        "client-go, tools/leaderelection/leaderelection.go, tryRelease",
+        is_in_mix=True,
+    )
+
+    # ---- controllers
+
+    TERMINATING_REPLICAS = Row(
+        Release.V1_35,
+        "ReplicaSets and Deployments report `status.terminatingReplicas`.",
+        "pkg/features/kube_features.go",
+        is_in_mix=True,
+        gates=("DeploymentReplicaSetTerminatingReplicas",),
+    )
+    OWN_WRITES_AWAITED = Row(
+        Release.V1_36,
+        "A ReplicaSet, StatefulSet, DaemonSet or Job is not synced before the cache has its writes of pods, claims and status.",
+        "pkg/controller/util/consistency",
+        gates=tuple(f"StaleControllerConsistency{kind}" for kind in ("DaemonSet", "Job", "ReplicaSet", "StatefulSet")),
+    )
+    SUSPENSION_CLEARS_START_TIME = Row(
+        Release.V1_36,
+        "A Job loses its `status.startTime` when it is suspended.",
+        "pkg/controller/job/job_controller.go, syncJob",
+        is_in_mix=True,
+        gates=("MutableSchedulingDirectivesForSuspendedJobs",),
+    )
+    EXISTING_JOBS_ADOPTED = Row(
+        Release.V1_37,
+        "A CronJob lists a Job as active that it created before a crash or a failed write.",
+        "k/k#136920",
+    )
+    NODE_LEASES_CONFIRMED = Row(
+        Release.V1_37,
+        "A node's Lease is read from the API server before the node counts as unreachable. This fixes `unseen_renewals_missing`.",
+        "pkg/controller/nodelifecycle/node_lifecycle_controller.go, tryUpdateNodeHealth",
+        gates=("NodeControllerLeaseCircuitBreaker",),
+    )
+    STATEFUL_SET_MAX_UNAVAILABLE = Row(
+        Release.V1_37,
+        "The `maxUnavailable` of a StatefulSet counts. Otherwise the API server drops it.",
+        "pkg/registry/apps/statefulset/strategy.go, dropStatefulSetDisabledFields",
+        is_in_mix=True,
+        gates=("MaxUnavailableStatefulSet",),
+    )
+    STATEFUL_SET_LIMITED_BY_DEFAULT = Row(
+        Release.V1_37,
+        "That limit is 1 by default. With `Parallel`, an update first replaces all unavailable pods, and waits for them.",
+        "pkg/controller/statefulset/stateful_set_control.go, updateStatefulSetAfterInvariantEstablished",
+    )
+    ON_DELETE_COMPLETES = Row(
+        Release.V1_37,
+        "A StatefulSet with `OnDelete` advances `status.currentRevision` when all its pods are updated and ready.",
+        "k/k#136833",
+    )
+
+    # ---- scheduler
+
+    SLOW_BINDINGS_NOMINATED = Row(
+        Release.V1_35,
+        "A pod that waits before its binding, as for a volume, gets `status.nominatedNodeName`.",
+        "pkg/features/kube_features.go",
+        is_in_mix=True,
+        gates=("NominatedNodeNameForExpectation",),
+    )
+    BALANCE_SCORES_CHANGE = Row(
+        Release.V1_36,
+        "NodeResourcesBalancedAllocation scores how a pod changes the balance of a node, not the balance with the pod.",
+        "pkg/scheduler/framework/plugins/noderesources/balanced_allocation.go",
+        is_in_mix=True,
+    )
+    DECLARED_FEATURES_REQUIRED = Row(
+        Release.V1_36,
+        "A pod fits only nodes that declare the features that it needs.",
+        "pkg/features/kube_features.go",
+        is_in_mix=True,
+        gates=("NodeDeclaredFeatures",),
+    )
+    REPELLED_PODS_REQUEUED = Row(
+        Release.V1_36,
+        "A pod that another pod's anti-affinity rejects is retried when that pod is deleted, or when its own labels change.",
+        "k/k#135325, k/k#135394",
+        is_in_mix=True,
+    )
+    ANY_ANTI_AFFINITY_TERM_REQUEUES = Row(
+        Release.V1_37,
+        "A pod is retried when a pod leaves that matches one term of an anti-affinity. Otherwise it must match all terms.",
+        "k/k#139161",
+    )
+    EXCLUDED_NAMESPACES_RESPECTED = Row(
+        Release.V1_37,
+        "Pod affinity respects a `namespaceSelector` with NotIn or DoesNotExist. This fixes `excluded_namespaces_match`.",
+        "pkg/scheduler/framework/plugins/interpodaffinity/plugin.go, mergeAffinityTermNamespacesIfNotEmpty",
+    )
+
+    # ---- API server
+
+    POD_TOPOLOGY_LABELS = Row(
+        Release.V1_35,
+        "A pod gets the zone and the region of its node as labels.",
+        "pkg/features/kube_features.go",
+        is_in_mix=True,
+        gates=("PodTopologyLabelsAdmission",),
+    )
+    ROLES_COVER_EVENTS_GROUP = Row(
+        Release.V1_35,
+        "The roles `view`, `edit` and `system:node` also cover the Events of `events.k8s.io`.",
+        "plugin/pkg/auth/authorizer/rbac/bootstrappolicy/testdata/cluster-roles.yaml",
+        is_in_mix=True,
+    )
+    ROLES_COVER_TRUST_BUNDLES = Row(
+        Release.V1_37,
+        "Built-in roles cover ClusterTrustBundles, PodCertificateRequests and DeviceTaintRules.",
+        "plugin/pkg/auth/authorizer/rbac/bootstrappolicy/testdata/cluster-roles.yaml",
+    )
+
+
+RELEASED_BUGS = frozenset(
+    (
+        # The API server, as far as the clients of a single one can observe.
+        "failed_creations_stay_counted",
+        # The controllers.
+        *("released_pods_deleted", "past_readiness_trusted", "remaining_pods_denied", "unseen_renewals_missing"),
+        *("pods_marked_once", "unseen_taints_stay", "unit_rate_lost", "outage_leaves_taint"),
+        # The cloud controllers.
+        *("new_instances_missing", "nodes_deleted_by_name", "unseen_nodes_without_routes"),
+        # The scheduler and its plugins.
+        *("unknown_binding_forgotten", "excluded_namespaces_match", "terminating_pods_leave_domains"),
+        *("pod_level_requests_not_scored", "nominated_anti_affinity_unseen", "claims_of_others_freed", "shared_ports_freed"),
+        *("nomination_outlives_rejection", "empty_selector_spreads_nothing", "empty_selector_protects_nothing"),
+        *("small_clusters_spared", "changes_overlooked"),
+    )
+)
+"""The documented bugs that Kubernetes has, by their switches. A switch has no effect in a release whose row fixes the bug."""
+
+GATED_FIELDS = {
+    Release.V1_37: (
+        "batch.v1.JobSpec.scheduling",
+        "core.v1.ClusterTrustBundleProjection.user",
+        "core.v1.ConfigMapVolumeSource.defaultUser",
+        "core.v1.DownwardAPIVolumeFile.user",
+        "core.v1.DownwardAPIVolumeSource.defaultUser",
+        "core.v1.EmptyDirVolumeSource.mode",
+        "core.v1.GRPCAction.mode",
+        "core.v1.HTTPGetAction.protocol",
+        "core.v1.KeyToPath.user",
+        "core.v1.NodeAllocatableResourceClaimStatus.mapping",
+        "core.v1.NodeAllocatableResourceClaimStatus.overhead",
+        "core.v1.NodeSpec.podPreemptionPolicy",
+        "core.v1.PersistentVolumeClaimStatus.healthStatus",
+        "core.v1.PodCertificateProjection.user",
+        "core.v1.PodSpec.evictionResponders",
+        "core.v1.PodStatus.volumeHealth",
+        "core.v1.ProjectedVolumeSource.defaultUser",
+        "core.v1.SecretVolumeSource.defaultUser",
+        "core.v1.ServiceAccountTokenProjection.user",
+        "core.v1.VolumeMount.bindMountOptions",
+        "resource.v1.Device.nodeAllocatableResources",
+        "resource.v1.DeviceCounterConsumption.compatibilityGroups",
+        "resource.v1.DeviceRequestAllocationResult.skipNodeOperations",
+        "resource.v1.DeviceSubRequest.derivedAttributes",
+        "resource.v1.ExactDeviceRequest.derivedAttributes",
+        "resource.v1.ResourceSliceSpec.partitionTypeAttribute",
+        "resource.v1.ResourceSliceSpec.skipNodeOperations",
+        "storage.v1.CSINode.status",
+    ),
+}
+"""The fields that a release declares behind feature gates that are off. It drops them, and to the others they are unknown."""
