@@ -1,7 +1,8 @@
-"""Compares two implementations along long random paths, beyond the states that can be explored, and shrinks differences.
+"""Randomized differential testing of a Raft program against impl/raft, for `kubeproof compare`.
 
-Each path is one of a small cluster, in which events are unlimited and messages are lost or duplicated. A difference belongs to
-one member. Its history is reduced to the causes that the difference needs.
+Exhaustive comparison reaches only shallow states, so this module follows long random paths of a small cluster. Events are
+unlimited, and messages are lost or duplicated. Each member takes every step in both implementations, and the outcomes must be
+equal. The first difference is shrunk by delta debugging: events are removed from that member's history while it still occurs.
 """
 
 from __future__ import annotations
@@ -33,8 +34,12 @@ LENGTH = 200
 """The number of steps in a path."""
 IN_FLIGHT_MAX = 12
 """The greatest number of messages in flight. Beyond it, random ones are lost."""
-DELIVERED, LOST, TWICE = 0.6, 0.05, 0.05
-"""The probabilities that the next step delivers a message, that this message is lost instead, and that it stays in flight."""
+DELIVERED = 0.6
+"""The probability that the next step delivers a message."""
+LOST = 0.05
+"""The probability that this message is lost instead."""
+TWICE = 0.05
+"""The probability that this message also stays in flight."""
 READS = 4
 """The number of different reads. They are repeated."""
 ENDLESS = 10**6
@@ -88,7 +93,7 @@ class RandomWalks:
 
 
 def started(setup: Setup) -> Members:
-    """Return members in the states where the setup begins."""
+    """Return the members in the states from which the setup starts."""
     return Begun(setup, first=tuple(prepared(setup)[0]))
 
 
@@ -118,7 +123,8 @@ class WalkingCluster:
             at = random.randrange(len(self.in_flight))
             chance = random.random()
             message = self.in_flight[at] if chance < TWICE else self.in_flight.pop(at)
-            if not TWICE <= chance < TWICE + LOST and len(self.in_flight) < IN_FLIGHT_MAX:
+            is_lost = TWICE <= chance < TWICE + LOST
+            if not is_lost and len(self.in_flight) < IN_FLIGHT_MAX:
                 return message.to + 1, message
         choices = [(member.number, cause) for member in self._members for cause in self._own(member)]
         weights = [self._weight(cause) for _, cause in choices]
@@ -154,10 +160,10 @@ class Pair:
     def begin(self) -> Difference | None:
         """Start the member in both implementations."""
         self.history = []
-        line, behind = self._conversation.ask([self._conversation.init(self.number), OBSERVE])
+        line, observation = self._conversation.ask([self._conversation.init(self.number), OBSERVE])
         self._conversation.begun(line)
         first = system.Step(self._members.initial()[self.number - 1])
-        return self._hold("init", first, Reached(self._conversation.told(behind), ()))
+        return self._hold("init", first, Reached(self._conversation.told(observation), ()))
 
     def events(self) -> Iterator[system.Event]:
         """Yield the events of the member."""
@@ -187,11 +193,11 @@ class Pair:
         return found
 
     def _theirs(self, cause: Cause) -> Outcome:
-        line, behind = self._conversation.ask([asked(cause), OBSERVE])
+        line, observation = self._conversation.ask([asked(cause), OBSERVE])
         stepped = self._conversation.stepped(line)
         if stepped.panic is not None:
             return Died(stepped.panic)
-        return Reached(self._conversation.told(behind), tuple(map(sent, stepped.sends))) if stepped.enabled else None
+        return Reached(self._conversation.told(observation), tuple(map(sent, stepped.sends))) if stepped.enabled else None
 
     def _hold(self, cause: Cause | str, step: system.Step, theirs: Outcome) -> Difference | None:
         ours = of_reference(self._members, self.number, step)

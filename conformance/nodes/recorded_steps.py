@@ -1,6 +1,8 @@
-"""Replays recorded steps of go.etcd.io/raft on the reference, so that `verify` compares the two without a Go compiler.
+"""Replays recorded steps of go.etcd.io/raft on impl/raft, so that `kubeproof verify` compares the two without a Go compiler.
 
-A file has a Header, and then a line for each Step of the histories of single members. tools/raft_steps.py records them.
+tools/raft_steps.py records what happened to single members of the real library. A file has a `Header`, and then one `Step` on
+each line: an event or message, and a digest of the state and messages that resulted. The reference must produce the same
+digests. They keep the files small, but do not say what differs; `kubeproof compare` does.
 """
 
 from __future__ import annotations
@@ -58,7 +60,7 @@ class Step(Struct, omit_defaults=True):
 
 
 def digest(outcome: Outcome) -> int:
-    """Return 16 bits of a member's whole state and its messages. They miss one in 65,536 differences."""
+    """Hash a member's whole state and its messages to 16 bits, which miss one in 65,536 differences."""
     if not isinstance(outcome, Reached):
         return 0
     return crc32(KNOWN_DIFFERENCE.sub(b"", outcome.told) + json.encode(outcome.sends)) & 0xFFFF
@@ -75,9 +77,11 @@ def replay_steps(path: Path, limits: Limits) -> Result:
     message = f"the reference takes {len(lines):,} steps as {header.library} does"
     try:
         if difference := _first_difference(Members(Setup(**header.setup)), lines, limits):
-            verdict, message = Verdict.VIOLATED, f"{difference} than in {header.library}; `kubeproof compare` names the fields"
+            verdict = Verdict.VIOLATED
+            message = f"{difference} than in {header.library}; `kubeproof compare` names the fields"
     except LimitReached as limit:
-        verdict, message = Verdict.UNKNOWN, str(limit)
+        verdict = Verdict.UNKNOWN
+        message = str(limit)
     violated = SAME_STEPS if verdict is Verdict.VIOLATED else None
     details = CheckDetails(events=len(lines))
     result = Result(str(path), "check", verdict, violated, message, time.perf_counter() - started, details)
@@ -108,6 +112,6 @@ def _take(members: Members, component: int, state: system.Local, recorded: Step)
         return members.receive(component, state, system.Message(component, decoded(bytes(recorded.message).decode())))
     if recorded.event == READ:
         return members.receive(component, state, system.Message(component, Ask(int(recorded.argument or 0), again=True)))
-    offered = (each for each in members.events(component, state) if each.name == recorded.event)
-    event = next((each for each in offered if event_of(each).argument == recorded.argument), None)
+    offered = (candidate for candidate in members.events(component, state) if candidate.name == recorded.event)
+    event = next((candidate for candidate in offered if event_of(candidate).argument == recorded.argument), None)
     return event and members.step(component, state, event)

@@ -1,6 +1,7 @@
-"""impl/raft with the interface of a third-party node, in the format in which programs are compared.
+"""Adapts kubeproof's own Raft, impl/raft, to the interface of a third-party node (`--node reference`).
 
-It can be explored like any other node. A test compares the result with systems/raft/model, which checks more.
+`kubeproof compare` runs it side by side with another implementation. It can also be explored like any other node, and a test
+compares that search with the one of systems/raft/model, which checks more.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ def reference_options() -> dict[str, protocol.Option]:
 
 
 def _settings() -> dict[str, int]:
-    return {each.name: each.default for each in fields(Setup) if isinstance(each.default, int) and each.name != "members"}
+    return {field.name: field.default for field in fields(Setup) if isinstance(field.default, int) and field.name != "members"}
 
 
 class Reference:
@@ -58,12 +59,12 @@ class Reference:
 
     def events(self, number: int, state: State) -> Iterator[Event]:
         """Yield the events that the node offers in this state."""
-        return (event_of(each) for each in self._events(number, state))
+        return (event_of(event) for event in self._events(number, state))
 
     def step(self, number: int, state: State, event: Event) -> Answer | None:
         """Take one of these events."""
-        [happens] = [each for each in self._events(number, state) if event_of(each) == event]
-        return _answer(number, self._members.step(number - 1, state, happens))
+        [chosen] = [offered for offered in self._events(number, state) if event_of(offered) == event]
+        return _answer(number, self._members.step(number - 1, state, chosen))
 
     def receive(self, number: int, state: State, sender: int, message: Sent) -> Answer | None:  # noqa: ARG002 (the body tells)
         """Deliver a message."""
@@ -75,7 +76,7 @@ class Reference:
         return observed(json.decode(told(_running(state), ()), type=protocol.Situation))
 
     def _events(self, number: int, state: State) -> Iterator[system.Event]:
-        return (each for each in self._members.events(number - 1, state) if each.name not in OF_THE_WORLD)
+        return (event for event in self._members.events(number - 1, state) if event.name not in OF_THE_WORLD)
 
 
 def _answer(number: int, step: system.Step | None) -> Answer | None:

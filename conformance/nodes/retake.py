@@ -1,7 +1,8 @@
-"""Replays a counterexample in fresh processes, into which no state is restored.
+"""Confirms the result of exploring a third-party Raft node, by replaying paths in fresh processes.
 
-This finds a program whose observation is incomplete or whose steps are not deterministic. Where there is no counterexample,
-random paths are replayed.
+The search jumps between states by restoring them. If a program's observation is incomplete, or its steps are not deterministic,
+that can produce paths that no real run has. So a counterexample is run again from the start, with one process for each member
+and without restoring anything. If there is no counterexample, a few random paths are replayed instead.
 """
 
 from __future__ import annotations
@@ -23,8 +24,10 @@ from kubeproof.conformance.nodes.node import Sent
 from kubeproof.conformance.nodes.translation import delivery_of, sent, step_of
 from kubeproof.conformance.run.verdict import InvalidInput
 
-WAYS, STEPS = 5, 60
-"""The number of random paths, and their greatest length."""
+WAYS = 5
+"""The number of random paths."""
+STEPS = 60
+"""The greatest length of a random path."""
 
 
 @runtime_checkable
@@ -40,12 +43,12 @@ def confirm(model: Model, counterexample: Way | None) -> None:
     if not isinstance(model.system, Cluster) or not isinstance(model.system.node, Child | Retaking):
         return
     random = Random(0)
-    ways = [random_way(model, STEPS, random) for _ in range(WAYS)] if counterexample is None else [counterexample]
+    paths = [random_way(model, STEPS, random) for _ in range(WAYS)] if counterexample is None else [counterexample]
     if isinstance(model.system.node, Retaking):
-        model.system.node.retake(ways)
+        model.system.node.retake(paths)
     else:
-        for way in ways:
-            retake(model.system.node, way)
+        for path in paths:
+            retake(model.system.node, path)
 
 
 def retake(child: Child, way: Way) -> None:
@@ -66,18 +69,18 @@ def retake(child: Child, way: Way) -> None:
 def random_way(model: Model, steps: int, random: Random) -> Way:
     """Take random steps of a model: this many, or fewer if there are no successors."""
     state = first_state(model)
-    way = Way()
-    while len(way) < steps and (following := _following(model, state, random)):
-        way.append(following)
-        state = following[1]
-    return way
+    path = Way()
+    while len(path) < steps and (successor := _following(model, state, random)):
+        path.append(successor)
+        state = successor[1]
+    return path
 
 
 def _following(model: Model, state: GlobalState, random: Random) -> tuple[Action, GlobalState] | None:
     choices = list(moves(model, state))
     random.shuffle(choices)
-    reached = (take(model, state, each) for each in choices)
-    return next((each for each in reached if each is not None and is_inside(model, each[1])), None)
+    reached = (take(model, state, move) for move in choices)
+    return next((successor for successor in reached if successor is not None and is_inside(model, successor[1])), None)
 
 
 class Alone:
@@ -93,7 +96,7 @@ class Alone:
         """Take a step, and compare it with the expected one. A member that has panicked ignores it."""
         if self._is_dead:
             return
-        line, behind = self._conversation.ask([_call(cause), OBSERVE])
+        line, observation = self._conversation.ask([_call(cause), OBSERVE])
         stepped = self._conversation.stepped(line)
         self._is_dead = stepped.panic is not None
         if self._is_dead or isinstance(expected.state, Panicked):
@@ -103,10 +106,10 @@ class Alone:
         assert isinstance(expected.state, Member)
         assert isinstance(expected.state.state, State)
         was = expected.state.state.told
-        now = self._conversation.told(behind)
+        now = self._conversation.told(observation)
         if was != now:
             raise self._failed(position, difference(was, now))
-        self._require(position, "sends", _sends(expected), [sent(each) for each in stepped.sends])
+        self._require(position, "sends", _sends(expected), [sent(message) for message in stepped.sends])
 
     def _require(self, position: int, field: str, was: object, now: object) -> None:
         if was != now:

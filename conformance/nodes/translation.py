@@ -1,4 +1,8 @@
-"""Converts between the types of the node protocol and those of node.py, in which message bodies are canonical JSON text."""
+"""Converts between the JSON types of the node protocol (protocol.py) and the adapter interface (node.py).
+
+The explorer needs hashable values, whereas a third-party program may put any JSON into a message. So on the explorer's side a
+message body is canonical JSON text, which is embedded unchanged when the message is delivered.
+"""
 
 from __future__ import annotations
 
@@ -13,21 +17,21 @@ _situations = json.Decoder(protocol.Situation)
 
 
 @lru_cache(maxsize=4096)
-def situation(told: bytes) -> protocol.Situation:
+def situation(response: bytes) -> protocol.Situation:
     """Decode a response to `observe`."""
-    return _situations.decode(told)
+    return _situations.decode(response)
 
 
-def observed(told: protocol.Observation) -> Observed:
+def observed(observation: protocol.Observation) -> Observed:
     """Convert an observation."""
     return Observed(
-        Role(told.role),
-        told.term,
-        tuple([Entry(each.index, each.term, each.data) for each in told.log]),
-        told.commit_index,
-        told.voted_for,
-        told.leader,
-        tuple([Progress(each.node, each.match_index, each.next_index) for each in told.progress]),
+        Role(observation.role),
+        observation.term,
+        tuple([Entry(entry.index, entry.term, entry.data) for entry in observation.log]),
+        observation.commit_index,
+        observation.voted_for,
+        observation.leader,
+        tuple([Progress(peer.node, peer.match_index, peer.next_index) for peer in observation.progress]),
     )
 
 

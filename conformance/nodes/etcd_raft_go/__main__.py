@@ -1,4 +1,7 @@
-"""Build the node of go.etcd.io/raft: `python -m kubeproof.conformance.nodes.etcd_raft_go`."""
+"""Compiles the Go adapter through which kubeproof drives go.etcd.io/raft: `python -m kubeproof.conformance.nodes.etcd_raft_go`.
+
+Without a Go compiler it prints a note and succeeds, since the adapter is optional.
+"""
 
 from __future__ import annotations
 

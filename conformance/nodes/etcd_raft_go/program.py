@@ -1,4 +1,8 @@
-"""Finds the Go program, and builds it from the sources beside this file."""
+"""Shortcuts for finding and building the Go adapter for go.etcd.io/raft, whose sources are in this folder.
+
+The work is done by `Program` in ../programs.py, which builds all Go and Rust adapters. These are the names that the package
+exports for it.
+"""
 
 from __future__ import annotations
 

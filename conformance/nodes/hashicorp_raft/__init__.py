@@ -1,1 +1,5 @@
-"""hashicorp/raft, unmodified: a Go program that runs it step by step, and speaks the node protocol (docs/exploring-nodes.md)."""
+"""The adapter for the unmodified hashicorp/raft (`--node hashicorp-raft`, docs/exploring-nodes.md).
+
+This folder has no Python code. Its Go program runs the library one step at a time and speaks the node protocol, so that
+`kubeproof explore` can check every interleaving of a small cluster. ../programs.py builds it.
+"""

@@ -1,4 +1,8 @@
-"""Clusters of third-party implementations, by name."""
+"""The model of a third-party Raft cluster as a scenario configures it: an implementation's name, sizes and fault budgets.
+
+`kubeproof explore` passes a scenario's options as the arguments of `model`. That looks up the adapter by name, and lets
+../cluster.py build the model. Unlike `raft_nodes`, it can model FIFO connections that break, as libraries on TCP have them.
+"""
 
 from __future__ import annotations
 

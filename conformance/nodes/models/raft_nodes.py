@@ -1,4 +1,8 @@
-"""Clusters of third-party Raft nodes within the bounds of a scenario: the model for the system `raft` with `--node`."""
+"""Runs a scenario of the system `raft` on a third-party implementation, for `kubeproof explore --node`.
+
+Such scenarios are written for the reference's model, with the options of `Setup`. This module translates them into options of
+the node and budgets of the generic cluster (../cluster.py), and rejects those that only the reference supports.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,7 @@ COSTS = cluster.COSTS | FURTHER_COSTS
 NOT_HERE = ("stops", "partitions", "reads", "read_retries", "client", "symmetry", "recovery")
 """Settings that clusters of nodes do not support."""
 NOT_STORED_YET = ("term_never_falls", "votes_once")
-"""Promises about stored values. They do not apply to a node that writes later, since a crash may lose observed values."""
+"""Properties of stored values. They do not apply to a node that writes later, since a crash may lose observed values."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +63,8 @@ def node_for(name: str, setup: Setup, bugs: Collection[str], own: Options) -> No
 
 def cluster_of(node: Node, setup: Setup, leaves_out: Collection[str] = ()) -> Model:
     """Build a cluster of these nodes within the bounds of a setup."""
+    if setup.asynchronous:
+        leaves_out = (*leaves_out, *NOT_STORED_YET)
     return cluster.model(
         node,
         setup.members,
@@ -72,7 +78,7 @@ def cluster_of(node: Node, setup: Setup, leaves_out: Collection[str] = ()) -> Mo
             "duplicates": setup.duplicates,
         },
         messages=setup.messages,
-        leaves_out=(*leaves_out, *(NOT_STORED_YET if setup.asynchronous else ())),
+        leaves_out=leaves_out,
         costs=COSTS,
     )
 

@@ -1,4 +1,7 @@
-"""Install the named versions of PySyncObj, or all: `python -m kubeproof.conformance.nodes.pysyncobj [VERSION...]`."""
+"""Installs pinned releases of the Raft library PySyncObj into kubeproof's cache, so that they can be explored.
+
+Usage: `python -m kubeproof.conformance.nodes.pysyncobj [VERSION...]`. Without arguments it installs all supported versions.
+"""
 
 from __future__ import annotations
 

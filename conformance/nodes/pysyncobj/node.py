@@ -1,4 +1,6 @@
-"""A node of PySyncObj for the explorer: its own code takes every step.
+"""Adapts the Raft library PySyncObj to the explorer's `Node` interface. The library's own code takes every step.
+
+A step loads a saved state into a live object (process.py), lets one thing happen, and reads the new state back.
 
 A message is delivered as in the package's loop: first the message, then a tick, which commits and applies entries. The state
 between the two is observed as well. Timeouts are events.
@@ -54,7 +56,7 @@ class PySyncObj:
         self.name = f"pysyncobj {version}"
         self._settings = Settings(version, members, command_bytes, batch_bytes)
         self._module = versions.load(version)
-        self._commands = [NO_OP + b"%c" % (FIRST_LETTER + place) * (command_bytes - 1) for place in range(members)]
+        self._commands = [NO_OP + b"%c" % (FIRST_LETTER + position) * (command_bytes - 1) for position in range(members)]
 
     # ---- the interface of a node
 
@@ -113,23 +115,23 @@ class PySyncObj:
     # ---- renaming
 
     def rename_state(self, number: int, state: State, numbers: Sequence[int]) -> State:
-        """See renaming.py."""
+        """Return a node's state under new node numbers (renaming.py)."""
         return renamed(_local(state), number, numbers)
 
     def rename_message(self, message: Sent, numbers: Sequence[int]) -> Sent:
-        """See renaming.py."""
+        """Return a message under new node numbers (renaming.py)."""
         return message._replace(to=numbers[message.to - 1], body=frozen(renamed_message(thawed(message.body), numbers)))
 
     # ---- objects of the package
 
     def happen(self, process: Process, number: int, event: Event) -> None:
         """Cause an event, except a restart, in the object of a node."""
-        happens: dict[str, Callable[[], None]] = {
+        effects: dict[str, Callable[[], None]] = {
             CAMPAIGN: process.campaign,
             HEARTBEAT: process.heartbeat,
             PROPOSE: lambda: process.propose(self._commands[number - 1]),
         }
-        happens[event.name]()
+        effects[event.name]()
 
     @cached_property
     def _processes(self) -> list[Process]:
@@ -143,9 +145,9 @@ class PySyncObj:
         process.load(local)
         return process
 
-    def _answer(self, process: Process, before: Local, happens: Callable[[], None]) -> Answer:
+    def _answer(self, process: Process, before: Local, effect: Callable[[], None]) -> Answer:
         try:
-            happens()
+            effect()
         except Exception as error:
             raise Panic(f"{type(error).__name__}: {error}") from error
         after = process.read(before.stored_commit)

@@ -1,4 +1,9 @@
-"""Judges the facts in one file, or in the files of several nodes."""
+"""The entry point of the checker for `raft-facts` traces, which `kubeproof check` calls with one file or the files of all
+nodes.
+
+A fact is a line about one state change of a Raft node. `order` does the checking. This module turns its outcome into a verdict
+for each property: a violation gets the lines that prove it, and advice if a misplaced hook could be the cause.
+"""
 
 from __future__ import annotations
 
@@ -21,9 +26,9 @@ from kubeproof.conformance.systems.raft.trace.violation import Violation
 
 
 def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, clock_skew: float | None = None) -> Judged:
-    """The verdicts. With `merges` the facts of different nodes may be in any order. Raises InvalidInput.
+    """Check the files, and return the verdicts. Raises InvalidInput for a damaged or incomplete trace.
 
-    `clock_skew` replaces that of the version lines.
+    With `merges`, the facts of different nodes may be in any order. `clock_skew` replaces that of the version lines.
     """
     readers = [FactReader(path, blocks, limits) for path, blocks in recordings]
     order = Order(readers, merges=merges, clock_skew=clock_skew)
@@ -33,12 +38,15 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
         return recordings[number >> LINE_BITS].path, line_of(number)
 
     def judged(verdict: Verdict, remark: str = "") -> Judged:
-        remarks = "; ".join(filter(None, dict.fromkeys((remark, *(each.remark for each in readers)))))
-        properties = {each.id: verdict for each in cluster.judged()}
+        remarks = "; ".join(filter(None, dict.fromkeys((remark, *(reader.remark for reader in readers)))))
+        properties = {checked.id: verdict for checked in cluster.judged()}
         return Judged(order.count, properties, (), cluster.assumptions, remarks, CheckDetails(rules="raft"), cluster.not_judged())
 
     try:
-        (order.merge if merges else order.follow)()
+        if merges:
+            order.merge()
+        else:
+            order.follow()
     except LimitReached as limit:
         return judged(Verdict.UNKNOWN, f"{limit}; {order.count} events were accepted")
     except Failure as failure:
@@ -46,11 +54,11 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
         if not isinstance(error, Violation):
             raise InvalidInput(*place(failure.number), str(error)) from error
         error.happened = fact_sentence(failure.fact, has_run=str(failure.fact.node) in cluster.nodes)
-        causes = [each for each in error.evidence if each.line != failure.number]
+        causes = [cause for cause in error.evidence if cause.line != failure.number]
         evidence = [Evidence(*place(line), what) for line, what in (*causes, (failure.number, shortened(error.happened)))]
         result = judged(Verdict.HOLDS)
         return result._replace(
-            events=order.count + merges,
+            events=order.count + 1 if merges else order.count,  # `merge` has not counted the failing fact.
             properties={**result.properties, error.property: Verdict.VIOLATED},
             not_judged={name: why for name, why in result.not_judged.items() if name != error.property},
             violations=[formats.Violation(error.property, error.message, evidence, advice=_advice(cluster, error))],
@@ -60,8 +68,8 @@ def judge(recordings: Sequence[Recording], limits: Limits, *, merges: bool, cloc
         if node not in cluster.nodes:
             advice = "give the files of all nodes, with --merge; for a node that never runs, print a start"
             raise InvalidInput(*place(number), f"expected facts of node {node}, which is named here: {advice}")
-    silent = sorted({voter for node in cluster.nodes.values() for voter in node.members.voters} - cluster.nodes.keys())
-    return judged(Verdict.HOLDS, f"no facts of the added voters {shown(tuple(silent))}" if silent else "")
+    without_facts = sorted({voter for node in cluster.nodes.values() for voter in node.members.voters} - cluster.nodes.keys())
+    return judged(Verdict.HOLDS, f"no facts of the added voters {shown(tuple(without_facts))}" if without_facts else "")
 
 
 def _advice(cluster: FactCluster, violation: Violation) -> str:

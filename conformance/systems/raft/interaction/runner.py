@@ -1,4 +1,9 @@
-"""Runs a file of etcd-io/raft's suites on the reference, and compares the output byte for byte."""
+"""The entry point of `kubeproof interaction`: runs one of etcd-io/raft's datadriven test files against impl/raft.
+
+A file is a list of directives, each a command with its expected output. The first known command selects the suite. Outputs are
+compared byte for byte, and the first mismatch is reported with a diff. With `--rewrite`, the expected outputs in the file are
+replaced by the actual ones.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +67,7 @@ class _Progress:
 
 def run_file(path: str, limits: Limits, rewrite: bool = False) -> Result:
     """Run the file's directives until one fails. With `rewrite`, first replace the expected output by the actual one."""
-    begun = time.perf_counter()
+    started = time.perf_counter()
     progress = _Progress()
     verdict = Verdict.HOLDS
     violated = None
@@ -73,21 +78,27 @@ def run_file(path: str, limits: Limits, rewrite: bool = False) -> Result:
             rewrite_file(path, limits)
         _run(path, limits, progress)
     except Violation as error:
-        verdict, violated, message, diff = Verdict.VIOLATED, error.property, f"{path}:{error.line}: {error}", error.diff or None
-        progress.failed, progress.line = 1, error.line
+        verdict = Verdict.VIOLATED
+        violated = error.property
+        message = f"{path}:{error.line}: {error}"
+        diff = error.diff or None
+        progress.failed = 1
+        progress.line = error.line
     except InvalidInput as error:
-        verdict, message = Verdict.INVALID, str(error)
+        verdict = Verdict.INVALID
+        message = str(error)
         progress.line = error.line
     except LimitReached as error:
-        verdict, message = Verdict.UNKNOWN, str(error)
+        verdict = Verdict.UNKNOWN
+        message = str(error)
     details = InteractionDetails(progress.directives, progress.failed, diff, line=progress.line)
     names = EXPECTED_OUTPUT, NO_PANIC
     if verdict in (Verdict.INVALID, Verdict.UNKNOWN):
-        lacking = dict.fromkeys(names, message)
+        unchecked = dict.fromkeys(names, message)
     else:
-        lacking = {EXPECTED_OUTPUT: "--rewrite has replaced the expected output"} if rewrite else {}
-    judged = judged_as([name for name in names if name not in lacking], [violated] if violated else [], lacking)
-    return Result(path, KIND, verdict, violated, message, time.perf_counter() - begun, details | judged)
+        unchecked = {EXPECTED_OUTPUT: "--rewrite has replaced the expected output"} if rewrite else {}
+    judged = judged_as([name for name in names if name not in unchecked], [violated] if violated else [], unchecked)
+    return Result(path, KIND, verdict, violated, message, time.perf_counter() - started, details | judged)
 
 
 def rewrite_file(path: str, limits: Limits) -> None:
@@ -110,7 +121,7 @@ def rewrite_file(path: str, limits: Limits) -> None:
 
 
 def _expectation(actual: str) -> list[str]:
-    """The lines of the separator and the output, and a blank line after it."""
+    """Return the lines that state this output in a test file: the separator, the output and a blank line."""
     lines = split_lines(actual)
     if _BLANK_LINE.search(actual):
         return [SEPARATOR, SEPARATOR, *lines, SEPARATOR, SEPARATOR, ""]
@@ -124,7 +135,7 @@ def _run(path: str, limits: Limits, progress: _Progress) -> None:
 
 
 def _answers(path: str, text: str, limits: Limits, progress: _Progress) -> Iterator[tuple[Directive, str]]:
-    """Each directive with the reference's output, which ends with a newline unless it is empty."""
+    """Yield each directive with the reference's output, which ends with a newline unless it is empty."""
     try:
         directives = parse(text)
     except MalformedFile as error:
@@ -134,7 +145,9 @@ def _answers(path: str, text: str, limits: Limits, progress: _Progress) -> Itera
         limits.check()
         progress.directives += 1
         actual = _answer(path, handler, directive)
-        yield directive, actual if not actual or actual.endswith("\n") else actual + "\n"
+        if actual and not actual.endswith("\n"):
+            actual += "\n"
+        yield directive, actual
 
 
 def _answer(path: str, handler: Handler, directive: Directive) -> str:
@@ -160,7 +173,7 @@ def _raised_by_reference(traceback: TracebackType | None) -> bool:
 
 
 def _handler(path: str, directives: list[Directive], limits: Limits) -> Handler:
-    """The suite of the first known command."""
+    """Return the handler of the suite to which the first known command belongs."""
     for directive in directives:
         if directive.command in COMMANDS:
             return InteractionSuite(limits).handle
@@ -174,7 +187,7 @@ def _handler(path: str, directives: list[Directive], limits: Limits) -> Handler:
 
 
 def _read(path: str) -> str:
-    """The file's text. Raises InvalidInput if it cannot be read, is too large or is not text."""
+    """Return the file's text. Raises InvalidInput if it cannot be read, is too large or is not text."""
     try:
         data = read_small(path, MAX_FILE_BYTES)
     except (OSError, ValueError) as error:

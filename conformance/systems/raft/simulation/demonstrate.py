@@ -1,4 +1,8 @@
-"""Demonstrates a bug by its schedule: with the switch on its property must be violated, with it off everything must hold."""
+"""Reproduces one documented Raft bug by running its scripted schedule, and checks the resulting trace.
+
+With the bug injected, the checker must report the property that `registry` names. Without it, the same schedule must pass.
+Together these show that the checker detects the bug, and that the bug alone causes the violation.
+"""
 
 from __future__ import annotations
 

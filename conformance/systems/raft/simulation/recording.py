@@ -1,4 +1,8 @@
-"""A Run in progress: its events are counted, checked and written one by one."""
+"""The sink for the events of a Raft simulation: it checks each one, and writes it to the trace file if there is one.
+
+Checking while the simulation runs means that no trace has to be kept in memory, and that the run stops at the first violation.
+`Recording` also enforces the limits of time and memory, and counts elections and commits for the result.
+"""
 
 from __future__ import annotations
 
@@ -60,12 +64,12 @@ class Recording:
             self._limits.check()
 
     def not_judged(self) -> dict[str, str]:
-        """The properties that nothing in the Run could have violated, each with what is lacking."""
+        """Return the properties that nothing in the trace could have violated, each with what is missing."""
         if not self.elections:
             why = f"no leader was elected in {self.events} events (raise --events)"
-            return {each.id: why for each in properties.PROPERTIES if each not in WITHOUT_LEADER}
+            return {guarantee.id: why for guarantee in properties.PROPERTIES if guarantee not in WITHOUT_LEADER}
         return self._checker.not_judged()
 
     def counts(self) -> SimulationDetails:
-        """Details of a result: the number of events and of elections won, and the highest applied index."""
+        """Return the numbers of events and of elections won, and the highest applied index."""
         return SimulationDetails(events=self.events, elections=self.elections, commit=self.commit)

@@ -1,4 +1,9 @@
-"""Random runs of a simulated cluster, checked while they run."""
+"""The entry point of `kubeproof simulate raft`: runs a cluster of impl/raft under random faults, and checks its trace.
+
+Simulation covers larger clusters and far longer runs than exhaustive exploration can. `run_into` assembles the cluster, a
+client and the fault injector in a deterministic world, so a seed reproduces a run exactly. After the requested number of events
+it can heal all faults and check that the cluster recovers.
+"""
 
 from __future__ import annotations
 
@@ -56,12 +61,12 @@ def simulate_varied(seed: int, limits: Limits, events: int = VARIED_EVENTS) -> R
 
 
 def run_plan(plan: Plan, limits: Limits, out: str | None) -> Result:
-    """Run a plan."""
+    """Run a plan and return its result. The trace is written to the path `out`, if one is given."""
     return simulated("raft", SimulationDetails(seed=plan.seed, nodes=plan.nodes), partial(run_into, plan), out, limits)
 
 
 def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
-    """Run a plan and write its Run."""
+    """Run a plan, and write its trace to `file`."""
     world = World(plan.seed)
     recording = Recording("raft", plan.options(), limits, file)
     recorder = Recorder(world, recording.take, reads=plan.reads)
@@ -90,20 +95,20 @@ def run_into(plan: Plan, limits: Limits, file: LineSink | None) -> Outcome:
         limit = str(reached)
     violation = recording.violation
     details = recording.counts() | SimulationDetails(delivered=network.delivered, environment=environment.happened)
-    lacking = recording.not_judged()
+    unchecked = recording.not_judged()
     if not plan.liveness or violation is not None:
-        lacking[LIVENESS] = "the Run ended with a violation" if plan.liveness else "needs --liveness"
-    names = [*(each.id for each in PROPERTIES), LIVENESS]
-    held = [name for name in names if name not in lacking]
+        unchecked[LIVENESS] = "the Run ended with a violation" if plan.liveness else "needs --liveness"
+    names = [*(guarantee.id for guarantee in PROPERTIES), LIVENESS]
+    held = [name for name in names if name not in unchecked]
     if violation is not None:
-        details |= judged_as(held, [violation.property], lacking)
+        details |= judged_as(held, [violation.property], unchecked)
         return Outcome(Verdict.VIOLATED, violation.property, violation.message, details, violation.details)
     if failure is not None:
-        return Outcome(Verdict.VIOLATED, LIVENESS, failure, details | judged_as(held, [LIVENESS], lacking))
+        return Outcome(Verdict.VIOLATED, LIVENESS, failure, details | judged_as(held, [LIVENESS], unchecked))
     if limit is not None:
         return Outcome(Verdict.UNKNOWN, None, limit, details | judged_as((), (), dict.fromkeys(names, limit)))
-    remark = "" if recording.elections else lacking[ELECTION_SAFETY.id]
-    return Outcome(Verdict.HOLDS, None, remark, details | judged_as(held, (), lacking))
+    remark = "" if recording.elections else unchecked[ELECTION_SAFETY.id]
+    return Outcome(Verdict.HOLDS, None, remark, details | judged_as(held, (), unchecked))
 
 
 def _bootstrap(cluster: Cluster, plan: Plan) -> None:

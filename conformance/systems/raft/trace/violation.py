@@ -1,4 +1,9 @@
-"""How an event is rejected."""
+"""The exception by which the Raft trace checkers reject an event, and its wording for users.
+
+A `Violation` names the broken property, the node, and the expected and actual value. Its `Evidence` cites the earlier lines
+that make the event wrong, such as the first vote when a node votes twice. If the trace is at fault instead of the
+implementation, the checkers raise `CannotBeJudged`.
+"""
 
 from __future__ import annotations
 
@@ -24,12 +29,13 @@ class Evidence(NamedTuple):
 
 
 class Violation(Rejected):
-    """The event at hand breaks a property.
+    """Raised when the current event breaks a property.
 
-    `reason` says in a few words what was not so; `field` is the event's field that shows it, with what was expected there and
-    what was seen. `guard` is the one that keeps the event from being a step of its action in a specification, where there is
-    one. `line` and `event` (both 1-based) are set by the checker; all events before are accepted. `proviso` says what the trace
-    must be like. A checker that sets `happened`, the event as a sentence, gets a message without the names of fields.
+    `reason` says briefly what is wrong. `field` is the event's field that reveals it, with the `expected` and the `seen` value.
+    `guard` is the precondition in a specification that the event fails, if there is one.
+
+    The checker sets the rest afterwards. `line` and `event` count from 1, and all earlier events were accepted. `proviso` is an
+    assumption about the trace. If `happened` describes the event in a sentence, the message omits the names of fields.
     """
 
     def __init__(
@@ -70,7 +76,7 @@ class Violation(Rejected):
         )
 
     def details(self, path: str | None) -> reported.RejectionDetails:
-        """For the details of a result; `path` is the file of the Run or trace."""
+        """Return the violation as details of a result. `path` is the file of the trace."""
         here = f"node {self.node}: {self.reason}; {self.field}: expected {self.expected}, got {self.seen}"
         evidence = [*self.evidence, Evidence(self.line, shortened(self.happened) or here)]
         return reported.RejectionDetails(
