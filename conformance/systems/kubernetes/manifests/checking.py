@@ -1,4 +1,10 @@
-"""The entry point of `kubeproof manifests`: it reads the manifests, validates the settings, and explores each event."""
+"""The entry point of `kubeproof manifests`: from the settings to one `Result` per application and event.
+
+`results_of` validates the settings and finds the applications in the given paths. An application is a Helm chart, a
+kustomization, or a set of plain files. Each one is paired with its deployed version (`--from`), rendered, read into a `Problem`
+(`reading`), and handed to `incidents.results`, which explores it and explains the findings. If there are several applications,
+invalid input in one does not stop the others.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +62,7 @@ def results_of(
     suggest: bool = True,
 ) -> list[Result]:
     """Return a result for each event of each application. Raises InvalidInput, unless it concerns one application of several."""
-    begun = time.perf_counter()
+    started = time.perf_counter()
     # Mistakes in the arguments are reported first, since rendering a chart and exploring it take time.
     for event in settings.events:
         parse_event(event)
@@ -66,14 +72,14 @@ def results_of(
         if hazard not in HAZARDS:
             raise InvalidInput("--forbid", None, unknown_value(hazard, HAZARDS))
     names = [*PROPERTIES, *HAZARDS]
-    for each in invariants:
-        if each.name in names:
-            raise each.invalid("expected another name: a property has this one already")
-        names.append(each.name)
+    for invariant in invariants:
+        if invariant.name in names:
+            raise invariant.invalid("expected another name: a property has this one already")
+        names.append(invariant.name)
     try:
         versions = _find_versions(settings, limits)
     except LimitReached as limit:
-        return [_stopped(settings.subject, limit, begun)]
+        return [_stopped(settings.subject, limit, started)]
     check = partial(
         _check_application,
         settings,
@@ -103,7 +109,7 @@ def results_of(
     if not results:
         advice = "if they only refer to charts or other repositories, check those, or the output of `helm template`"
         raise InvalidInput(settings.subject, None, f"expected a workload, got none in {_name_some(empty)}; {advice}")
-    return [_note_omitted(each, f"without workloads: {_name_some(empty)}") for each in results] if empty else results
+    return [_note_omitted(result, f"without workloads: {_name_some(empty)}") for result in results] if empty else results
 
 
 def _find_versions(settings: Settings, limits: Limits) -> list[tuple[Application, Application | None]]:
@@ -112,15 +118,15 @@ def _find_versions(settings: Settings, limits: Limits) -> list[tuple[Application
         raise InvalidInput("manifests", None, "expected files, or a command that prints manifests")
     new = find_applications(settings.files, limits, settings.values)
     if not settings.deployed:
-        return [(each, None) for each in new]
+        return [(application, None) for application in new]
     old = find_applications(settings.deployed, limits)
-    if settings.values and any(each.chart for each in old):
+    if settings.values and any(application.chart for application in old):
         old = find_applications(settings.deployed, limits, settings.values)
     if len(new) == len(old) == 1:
         return [(new[0], old[0])]
-    versions = [(each, find_predecessor(each, settings.files, old, settings.deployed)) for each in new]
+    versions = [(application, find_predecessor(application, settings.files, old, settings.deployed)) for application in new]
     if not any(deployed for _, deployed in versions):
-        names = _name_some([each.name for each in old])
+        names = _name_some([application.name for application in old])
         raise InvalidInput("--from", None, f"expected the same folders as in {settings.subject}, got {names}")
     return versions
 
@@ -139,18 +145,18 @@ def _check_application(
     progress: Callable[[int, int], None] | None,
     suggest: bool,
 ) -> list[Result]:
-    begun = time.perf_counter()
+    started = time.perf_counter()
     try:
         inputs = read_application(settings, limits, invariants, accepted, application, old)
     except LimitReached as limit:
-        return [_stopped(subject, limit, begun)]
+        return [_stopped(subject, limit, started)]
     except OnlyLeftOut as error:
         return [Result(subject, KIND, Verdict.UNKNOWN, message=error.args[2])]
     except InvalidInput as error:
         raise _advise_values(application, error) from None
     for acceptance in inputs.accepted:
-        # A misspelt name would otherwise accept nothing, without a word.
-        _require_known(acceptance, [*PROPERTIES, LEFT_OUT, *[each.name for each in invariants]])
+        # A misspelt name would otherwise silently accept nothing.
+        _require_known(acceptance, [*PROPERTIES, LEFT_OUT, *[invariant.name for invariant in invariants]])
     if out is not None:
         try:
             Path(out).mkdir(parents=True, exist_ok=True)
@@ -159,7 +165,7 @@ def _check_application(
     problem = Problem(
         inputs.objects,
         inputs.old,
-        tuple(each.resolved(READABLE) for each in invariants),
+        tuple(invariant.resolved(READABLE) for invariant in invariants),
         single_replicas=settings.single_replicas,
         strict=settings.strict,
         scores=settings.scores,
@@ -184,7 +190,7 @@ def _check_application(
             finder=finder,
         )
     except LimitReached as limit:
-        return [_stopped(subject, limit, begun)]
+        return [_stopped(subject, limit, started)]
     except InvalidInput as error:  # The exploration knows objects by their names only.
         where, _, problem_ = error.args
         origins = [origin for ref, origin in inputs.origins.items() if str(ref) == where]
@@ -227,8 +233,8 @@ def _advise_values(application: Application, error: InvalidInput) -> InvalidInpu
     return InvalidInput(where, line, f"{problem}; correct the template, or give the values that it needs with --values")
 
 
-def _stopped(subject: str, limit: LimitReached, begun: float) -> Result:
-    return Result(subject, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)
+def _stopped(subject: str, limit: LimitReached, started: float) -> Result:
+    return Result(subject, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - started)
 
 
 def read_application(
@@ -249,7 +255,7 @@ def read_application(
         nodes=Nodes(settings.nodes, settings.zones, settings.node_size),
         namespace=settings.namespace,
         accepted=accepted,
-        resources=[kind.plural for each in invariants for kind in each.resolved(READABLE).kinds],
+        resources=[kind.plural for invariant in invariants for kind in invariant.resolved(READABLE).kinds],
         is_strict=not settings.ignore_unknown_fields,
         kinds=settings.kinds,
     )

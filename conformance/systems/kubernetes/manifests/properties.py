@@ -1,4 +1,12 @@
-"""The properties of workloads: those of every state of an event, and those of its states at rest."""
+"""The properties that `kubeproof manifests` checks (`PROPERTIES`), and their evaluation on the states of a search.
+
+Safety properties must hold in every state: Services keep a ready pod, and disruption budgets stay met. They apply only to what
+was healthy when the stage started, which `Judge.begin` records in the state as a `Promise`. The other properties are checked
+once the cluster has converged, that is, when no step is possible: the rollout is complete, no drain is blocked, and no pod is
+stuck. Users' CEL invariants can be of either sort.
+
+The safety check runs for every state, so it is memoized, and packs the ready pods of all Services and budgets into one integer.
+"""
 
 from __future__ import annotations
 
@@ -54,34 +62,37 @@ PROPERTIES = {
     "comes_to_rest": "From every state, the cluster can converge.",
 }
 AT_REST = ("rollout_ends", "pods_placed", "pods_ready", "spread_kept")
-"""What a node that stays cordoned can break for a workload that does not block its drain."""
+"""The properties that a permanently cordoned node can break, even for a workload that does not block its drain."""
 SINGLE_REPLICA = "single_replica"
-"""Stands for `available` where that was never promised. It becomes a note."""
+"""Replaces `available` for a Service with a single pod, whose outage is only a note."""
 BITS = 20
 """The ready pods of all Services and budgets are counted in one number, with so many bits for each."""
 
 
 def applicable(scope: Scope) -> list[str]:
-    """The properties that an event may be able to break in a group."""
+    """Return the properties that an event may be able to break in a group."""
     group = scope.group
     stages = scope.stages
-    pods = [pod for each in group.workloads if not each.is_load for pod in scope.inventory.samples[each]]
+    pods = [pod for workload in group.workloads if not workload.is_load for pod in scope.inventory.samples[workload]]
     applies = {
         "available": len(stages) > 1 and bool(group.services),
         "budget_kept": len(stages) > 1 and bool(group.budgets),
-        "rollout_ends": any(_ends_a_rollout(scope, each, stage) for each in group.workloads for stage in stages),
-        "drain_ends": any(each in ("drain", "upgrade") for stage in stages for each in stage.events),
-        "pods_ready": group.has_needs or any(REPORT_POD in each for each in group.webhooks.values()),
+        "rollout_ends": any(_ends_a_rollout(scope, workload, stage) for workload in group.workloads for stage in stages),
+        "drain_ends": any(event in ("drain", "upgrade") for stage in stages for event in stage.events),
+        "pods_ready": group.has_needs or any(REPORT_POD in operations for operations in group.webhooks.values()),
         "spread_kept": any(constraints_of(pod, "DoNotSchedule") for pod in pods),
     }
     return [
         *[name for name in PROPERTIES if applies.get(name, True)],
-        *[each.name for each in scope.inventory.problem.invariants],
+        *[invariant.name for invariant in scope.inventory.problem.invariants],
     ]
 
 
 def _ends_a_rollout(scope: Scope, workload: Workload, stage: Stage) -> bool:
-    """An installation counts for a workload that waits for others. It may stop without any pod that waits for a node."""
+    """Whether `rollout_ends` applies to a workload in a stage.
+
+    The installation counts as a rollout for a workload that depends on others, since it can stall without any pending pod.
+    """
     if workload.ref.kind not in ROLLING:
         return False
     if len(scope.stages) == 1:
@@ -90,27 +101,31 @@ def _ends_a_rollout(scope: Scope, workload: Workload, stage: Stage) -> bool:
 
 
 class Judge:
-    """Finds the violations in the states of a world."""
+    """Finds the violations in the states of one search."""
 
     def __init__(self, world: World, reconciling: Reconciling) -> None:
         self._world = world
         self._reconciling = reconciling
         self._group = world.group
-        self._ready, self._broken = Memo(self._ready_on), Memo(self._broken_promises)
+        self._ready = Memo(self._ready_on)
+        self._broken = Memo(self._broken_promises)
         self._invariants = world.inventory.problem.invariants
         self._is_strict = world.inventory.problem.strict
-        self._tied = [find_tied_claims(world.scope, each) for each in world.group.workloads]
-        self._always = [each for each in self._invariants if not each.is_eventual]
+        self._tied = [find_tied_claims(world.scope, workload) for workload in world.group.workloads]
+        self._always = [invariant for invariant in self._invariants if not invariant.is_eventual]
 
     def begin(self, state: State, stage: Stage) -> State:
-        """The state in which a stage begins, after the one before it has come to rest."""
+        """Return the first state of a stage, given a converged state of the previous one. It records what must stay healthy."""
         world = self._world
         group = self._group
-        pods = [(world.templates.of(pod), pod & PHASE in (READY, AVAILABLE) and world.hosts.phase(state, place) < DEAD)
-                for pod, place in world.hosts.pods(state) if pod & PHASE < TERMINATING]  # fmt: skip
+        pods = [
+            (world.templates.of(pod), pod & PHASE in (READY, AVAILABLE) and world.hosts.phase(state, slot) < DEAD)
+            for pod, slot in world.hosts.pods(state)
+            if pod & PHASE < TERMINATING
+        ]
         healthy = Counter([number for template, is_ready in pods if is_ready for number in template.budgets])
         statuses = enumerate(world.budgets.statuses(state))
-        budgets = {number: each.desired for number, each in statuses if healthy[number] >= max(1, each.desired)}
+        budgets = {number: status.desired for number, status in statuses if healthy[number] >= max(1, status.desired)}
         covered = Counter([number for template, _ in pods for number in template.budgets])
         # A budget protects the only pod from evictions. No placement protects it from a failure.
         budgets_protect = self._is_strict or not find_failures([stage])
@@ -118,17 +133,24 @@ class Judge:
         single: list[int] = []
         for number in range(len(group.services)):
             # What a Service selects in the new version must not take away what it has in the deployed one.
-            own = [each for each in pods if number in (each[0].former_services if stage.versions else each[0].services)]
-            own = own or [each for each in pods if number in each[0].services]
-            if any(is_ready for _, is_ready in own):
-                if all(each.needs.is_leader_only for each, _ in own):  # Such a Service has one ready pod at most.
-                    own = [each for each in own if each[1]]
-                is_protected = budgets_protect and any(budgets.get(each) and covered[each] == 1 for each in own[0][0].budgets)
-                # An outage that the change itself causes is no matter of replicas.
+            backends = [entry for entry in pods if number in (entry[0].former_services if stage.versions else entry[0].services)]
+            backends = backends or [entry for entry in pods if number in entry[0].services]
+            if any(is_ready for _, is_ready in backends):
+                if all(template.needs.is_leader_only for template, _ in backends):  # Such a Service has one ready pod at most.
+                    backends = [entry for entry in backends if entry[1]]
+                is_protected = budgets_protect and any(
+                    budgets.get(budget) and covered[budget] == 1 for budget in backends[0][0].budgets
+                )
+                # An outage that the change itself causes is a violation even with a single replica.
                 is_protected |= bool(stage.versions) and ref_of(group.services[number]) in world.inventory.reroutings
-                has_several = len(own) > 1 or ref_of(group.services[number]) in group.shared
-                (promised if has_several or is_protected or world.inventory.problem.single_replicas else single).append(number)
-        carried = self._carry_budgets(state, [each for each, is_ready in pods if is_ready], budgets) if stage.versions else ()
+                has_several = len(backends) > 1 or ref_of(group.services[number]) in group.shared
+                if has_several or is_protected or world.inventory.problem.single_replicas:
+                    promised.append(number)
+                else:
+                    single.append(number)
+        carried = (
+            self._carry_budgets(state, [template for template, is_ready in pods if is_ready], budgets) if stage.versions else ()
+        )
         floors = find_floors(world, state, stage, budgets)
         promise = Promise(tuple(promised), tuple(single), tuple(budgets.items()), carried, tuple(floors))
         is_pruned = state.is_pruned or bool(stage.versions) or world.inventory.problem.old is None
@@ -136,9 +158,11 @@ class Judge:
 
     def _carry_budgets(self, state: State, ready: Sequence[Template], met: Collection[int]) -> tuple[tuple[int, int], ...]:
         """Return the budgets that were met before the change replaced their selectors, and that the new ones do not meet."""
-        healthy = Counter([number for each in ready for number in each.former_budgets if number not in met])
+        healthy = Counter([number for template in ready for number in template.former_budgets if number not in met])
         statuses = self._world.former_budgets.statuses(state) if healthy else ()
-        return tuple([(number, each.desired) for number, each in enumerate(statuses) if healthy[number] >= max(1, each.desired)])
+        return tuple(
+            [(number, status.desired) for number, status in enumerate(statuses) if healthy[number] >= max(1, status.desired)]
+        )
 
     def _find_counters(self, template: Template) -> Iterator[int]:
         """Yield the counters to which a ready pod adds: those of Services, then of budgets, then of carried budgets."""
@@ -154,18 +178,18 @@ class Judge:
                 yield len(group.services) + len(group.budgets) + number
 
     def always(self, state: State) -> Sequence[Violation]:
-        """The violations in any state of an event."""
+        """Return the violations of the properties that must hold in every state."""
         broken = self._broken[state.promise, sum(map(self._ready.__getitem__, state.nodes))]
         return [*broken, *self._of_invariants(state, self._always)] if self._always else broken
 
     def at_rest(self, state: State, stage: Stage) -> Iterator[Violation]:
-        """The violations in a state in which nothing happens any more."""
+        """Yield the violations in a converged state."""
         pods = self._world.hosts.pods(state)
         self._world.effort.spend(len(pods))
         for number, own in enumerate(self._reconciling.by_workload(pods)):
             if self._group.workloads[number].is_load:
                 continue
-            rejections = [self._reconciling.rejection(state, each) for each in self._reconciling.of_workload(state, number, own)]
+            rejections = [self._reconciling.rejection(state, sync) for sync in self._reconciling.of_workload(state, number, own)]
             rejection = next(filter(None, rejections), "")
             ref = self._group.workloads[number].ref
             ends_rollout = _ends_a_rollout(self._world.scope, self._group.workloads[number], stage)
@@ -177,30 +201,36 @@ class Judge:
                 "spread_kept": self._skewed(state, ref, own, pods),
             }
             yield from [Violation(name, ref, (ref,), message) for name, message in problems.items() if message]
-        yield from self._of_invariants(state, [each for each in self._invariants if each.is_eventual or not stage.events])
+        yield from self._of_invariants(
+            state, [invariant for invariant in self._invariants if invariant.is_eventual or not stage.events]
+        )
 
     def _ready_on(self, number: int) -> int:
+        """Return the packed counters of the ready pods of one `Host`. Their sum over all nodes has the totals."""
         phase, pods, _ = self._world.hosts.all[number]
         ready = [self._world.templates.of(pod) for pod in pods if phase < DEAD and pod & PHASE in (READY, AVAILABLE)]
-        return sum(1 << BITS * each for one in ready for each in self._find_counters(one))
+        return sum(1 << BITS * counter for template in ready for counter in self._find_counters(template))
 
     def _broken_promises(self, key: tuple[Promise, int]) -> list[Violation]:
+        """Return the violations of Services and budgets, given what must stay healthy and the packed counters."""
         promise, counts = key
         group = self._group
         broken = []
 
         def ready(number: int) -> int:
-            return counts >> BITS * number & (1 << BITS) - 1
+            return (counts >> (BITS * number)) & ((1 << BITS) - 1)
 
         for name, numbers in (("available", promise.services), (SINGLE_REPLICA, promise.single_services)):
-            for number in [each for each in numbers if not ready(each)]:
+            for number in [service for service in numbers if not ready(service)]:
                 ref = ref_of(group.services[number])
                 selector = group.services[number]["spec"]["selector"]
                 is_new = self._world.inventory.old_selectors.get(ref, selector) != selector
                 labels = ",".join([f"{key}={value}" for key, value in selector.items()])
-                message = f"{ref} has no ready pod" + f" for its new selector {labels}" * is_new
+                message = f"{ref} has no ready pod"
+                if is_new:
+                    message += f" for its new selector {labels}"
                 if (rerouting := self._world.inventory.reroutings.get(ref)) and rerouting.ports:
-                    message += f" with a port named {listed([each['targetPort'] for each in rerouting.ports])}"
+                    message += f" with a port named {listed([port['targetPort'] for port in rerouting.ports])}"
                 broken.append(Violation(name, ref, (), message))
         first = len(group.services)
         floors = {} if self._is_strict else dict(promise.floors)
@@ -209,16 +239,19 @@ class Judge:
                 if (healthy := ready(offset + number)) < floors.get(number, required):
                     ref = ref_of(group.budgets[number])
                     message = f"{ref} requires {counted(required, 'ready pod')} and has {healthy}"
-                    broken.append(Violation("budget_kept", ref, (), message + " for its new selector" * (offset > first)))
+                    if offset > first:
+                        message += " for its new selector"
+                    broken.append(Violation("budget_kept", ref, (), message))
         return broken
 
     def _of_invariants(self, state: State, invariants: Sequence[Invariant]) -> Iterator[Violation]:
-        for each in invariants:
+        for invariant in invariants:
             self._world.effort.spend(30)
-            if not each.holds(lambda kind: objects_of(self._world, self._reconciling, state, kind.plural)):
-                yield Violation(each.name, None, (), f"the invariant {each.name} is false")
+            if not invariant.holds(lambda kind: objects_of(self._world, self._reconciling, state, kind.plural)):
+                yield Violation(invariant.name, None, (), f"the invariant {invariant.name} is false")
 
     def _unfinished(self, state: State, number: int, pods: Pods, rejection: str) -> str:
+        """Return how the rollout of a workload has stalled, or "" if it has not."""
         world = self._world
         ref = self._group.workloads[number].ref
         if not state.workloads[number]:
@@ -228,30 +261,31 @@ class Judge:
         source = source_of(spec["template"])
         if spec.get("paused") or strategy.get("type") == "OnDelete":
             return ""
-        living = [pod for pod, place in pods if world.hosts.phase(state, place) < DEAD]
-        # A pod that only the leader keeps from being ready is as far as it can get.
+        living = [pod for pod, slot in pods if world.hosts.phase(state, slot) < DEAD]
+        # A follower that is unready only because another pod is leader counts as done.
         done = [
             pod
-            for pod, place in pods
-            if pod & PHASE == AVAILABLE or explain_unready(world, state, place, pod) == FOLLOWS
-            if world.hosts.phase(state, place) < DEAD
+            for pod, slot in pods
+            if pod & PHASE == AVAILABLE or explain_unready(world, state, slot, pod) == FOLLOWS
+            if world.hosts.phase(state, slot) < DEAD
         ]
         new = sum(world.templates.of(pod).source == source for pod in done)
         # A DaemonSet wants one pod on each node, where a surge may have put two.
-        nodes = {place for _, place in pods if world.hosts.phase(state, place) < DEAD}
-        replicas = spec.get("replicas", len(nodes) + (bool(rejection) and len(nodes) == len(living)))
+        nodes = {slot for _, slot in pods if world.hosts.phase(state, slot) < DEAD}
+        lacks_pod = bool(rejection) and len(nodes) == len(living)
+        replicas = spec.get("replicas", len(nodes) + 1 if lacks_pod else len(nodes))
         wanted = max(0, replicas - (strategy.get("rollingUpdate") or {}).get("partition", 0))
         if new < wanted:
             return f"the rollout of {ref} stops with {new} of {counted(wanted, 'pod')} new and available"
         return f"the rollout of {ref} stops with {len(living)} pods instead of {replicas}" if len(living) > replicas else ""
 
     def _unplaced(self, state: State, number: int, pods: Pods) -> str:
-        """What keeps a pod from running. Pods that are lost with their volumes come last, and only in a strict problem."""
+        """Return what keeps a pod from running, or "". Pods lost with their volumes count last, and only with `--strict`."""
         world = self._world
         ref = self._group.workloads[number].ref
         claims = find_lost_claims(world, state, self._tied[number])
-        lost = [(pod, place) for pod, place in pods if not claims.isdisjoint(world.templates.of(pod).claims)] if claims else []
-        problem = self._waiting(state, ref, [each for each in pods if each not in lost])
+        lost = [(pod, slot) for pod, slot in pods if not claims.isdisjoint(world.templates.of(pod).claims)] if claims else []
+        problem = self._waiting(state, ref, [entry for entry in pods if entry not in lost])
         if problem or not lost or not self._is_strict:
             return problem
         # A StatefulSet creates no replacement while the old pod exists.
@@ -260,9 +294,9 @@ class Judge:
 
     def _waiting(self, state: State, ref: Ref, pods: Pods) -> str:
         world = self._world
-        for pod, place in pods:
+        for pod, slot in pods:
             phase = pod & PHASE
-            is_dead = world.hosts.phase(state, place) >= DEAD
+            is_dead = world.hosts.phase(state, slot) >= DEAD
             if phase >= TERMINATING or (is_dead and ref.kind == "DaemonSet"):
                 continue
             obstacles = world.templates.get_obstacles(state, pod)
@@ -271,18 +305,18 @@ class Judge:
             if phase == STARTING and obstacles.start:
                 return f"a pod of {ref} cannot start: {obstacles.start}"
             if is_dead:
-                return f"a pod of {ref} stays on the dead node {world.topology.names[place]}"
-            if phase == STARTING and is_attached_elsewhere(world, state, place, pod):
-                return f"a pod of {ref} cannot start on {world.topology.names[place]}: its volume is attached to another node"
+                return f"a pod of {ref} stays on the dead node {world.topology.names[slot]}"
+            if phase == STARTING and is_attached_elsewhere(world, state, slot, pod):
+                return f"a pod of {ref} cannot start on {world.topology.names[slot]}: its volume is attached to another node"
         return ""
 
     def _unready(self, state: State, ref: Ref, pods: Pods) -> str:
         world = self._world
         if not world.group.dependents:
             return ""
-        for pod, place in pods:
-            reason = explain_unready(world, state, place, pod)
-            if pod & PHASE == STARTING and world.hosts.phase(state, place) < DEAD:
+        for pod, slot in pods:
+            reason = explain_unready(world, state, slot, pod)
+            if pod & PHASE == STARTING and world.hosts.phase(state, slot) < DEAD:
                 reason = world.gates.find_rejection(state, REPORT_POD, world.templates.of(pod))
             if reason and reason != FOLLOWS:
                 return f"a pod of {ref} never becomes ready: {reason}"
@@ -294,13 +328,14 @@ class Judge:
         for pod in running:
             constraints = constraints_of(pod, "DoNotSchedule")
             for constraint in constraints:
-                counts = self._by_domain(state, pod, constraint, {each.key for each in constraints}, pods)
+                counts = self._by_domain(state, pod, constraint, {other.key for other in constraints}, pods)
                 if counts and max(counts.values()) - min(counts.values()) > constraint.max_skew:
                     shown = ", ".join([f"{count} in {domain}" for domain, count in sorted(counts.items())])
                     return f"{ref} allows a skew of {constraint.max_skew} over {constraint.key}, and its pods are {shown}"
         return ""
 
     def _by_domain(self, state: State, pod: PodInfo, constraint: Constraint, keys: set[str], pods: Pods) -> dict[str, int]:
+        """Return the number of matching pods in each eligible topology domain of a spread constraint."""
         world = self._world
         nodes = {
             number: world.topology.infos[number, UP]
@@ -313,8 +348,9 @@ class Judge:
             if keys <= node.labels.keys() and not node.spec["unschedulable"] and constraint.includes(pod, node)
         }
         counts = dict.fromkeys(domains.values(), 0)
-        for other, place in pods:
-            if place in domains and STARTING <= other & PHASE < TERMINATING:
+        for other, slot in pods:
+            if slot in domains and STARTING <= other & PHASE < TERMINATING:
                 info = world.scheduling.pod_info(other)
-                counts[domains[place]] += info.namespace == pod.namespace and constraint.selector.matches(info.labels)
+                if info.namespace == pod.namespace and constraint.selector.matches(info.labels):
+                    counts[domains[slot]] += 1
         return counts

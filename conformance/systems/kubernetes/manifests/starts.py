@@ -1,4 +1,11 @@
-"""Where each event starts: from which version, and with how many replicas. Each start is a problem of its own."""
+"""Derives the starting points from which `kubeproof manifests` explores each event.
+
+One input can need several. With `--from`, a rollout starts from the deployed version, while a drain starts from the new one.
+And a workload with an autoscaler may survive a drain with the five replicas in its manifest, but not with its `minReplicas` of
+one, so events also start with all autoscaled workloads at their minimum.
+
+Each `Start` is a modified `Problem`. `exploration` searches them separately and merges the verdicts.
+"""
 
 from __future__ import annotations
 
@@ -29,12 +36,12 @@ class Start(NamedTuple):
 
 def find_starts(problem: Problem, events: Sequence[str], only: Collection[Ref] = ()) -> Iterator[Start]:
     """Yield the starts of some events. The first one of each event has the replicas that are written."""
-    by_beginning: dict[tuple[bool, Change], list[str]] = {}
+    by_start: dict[tuple[bool, Change], list[str]] = {}
     for event in events:
-        by_beginning.setdefault((_starts_after_change(problem, event), _select_change(problem, event)), []).append(event)
-    for (is_after, _), some in by_beginning.items():
+        by_start.setdefault((_starts_after_change(problem, event), _select_change(problem, event)), []).append(event)
+    for (is_after, _), same_start in by_start.items():
         assumptions = (AFTER_CHANGE,) if is_after else ()
-        start = Start(derive_problem(problem, some[0], is_at_minimum=False), tuple(some), only, assumptions)
+        start = Start(derive_problem(problem, same_start[0], is_at_minimum=False), tuple(same_start), only, assumptions)
         yield start
         lowered = [ref for ref in _find_minimums(start.problem) if not only or ref in only]
         concerned = tuple(filter(_starts_at_minimum, start.events))
@@ -54,7 +61,7 @@ def is_installed_at_minimum(problem: Problem, event: str, workloads: Collection[
     """Return whether one of some workloads starts an event at its autoscaler's minimum, without having been scaled down."""
     objects = problem.objects if _starts_after_change(problem, event) else _get_installed(problem)
     limits = limits_of(objects)
-    specs = {ref_of(each): each.get("spec", {}) for each in objects}
+    specs = {ref_of(value): value.get("spec", {}) for value in objects}
     return any(ref in limits and specs.get(ref, {}).get("replicas") == limits[ref][0] for ref in workloads)
 
 
@@ -64,8 +71,8 @@ def _apply_change(problem: Problem) -> Problem:
     The pods of a dump stay unless a rollout replaces them. Accounts, classes and claims that the change prunes stay for the
     installation, since the pods that run were created with them.
     """
-    old = {ref_of(each): each for each in problem.old or ()}
-    new = {ref_of(each): each for each in problem.objects}
+    old = {ref_of(manifest): manifest for manifest in problem.old or ()}
+    new = {ref_of(manifest): manifest for manifest in problem.objects}
     staying = []
     for ref, value in old.items():
         if ref in new:
@@ -84,11 +91,12 @@ def _select_change(problem: Problem, event: str) -> Change:
     """Return the part of the change that an event meets. Only an installation lacks what a cluster would keep."""
     change = problem.change
     if len(parse_event(event)) > 1:
-        change = replace(change, missing=tuple([each for each in change.missing if not each.is_left_behind]))
+        change = replace(change, missing=tuple([missing for missing in change.missing if not missing.is_left_behind]))
     return change if applies_change(event) else Change(change.missing)
 
 
 def _keeps_pods(old: Json, new: Json) -> bool:
+    """Whether applying a new version of a workload leaves its existing pods in place."""
     spec = new.get("spec") or {}
     if spec.get("paused") or (spec.get("updateStrategy") or {}).get("type") == "OnDelete":
         return True
@@ -100,7 +108,7 @@ def _starts_after_change(problem: Problem, event: str) -> bool:
 
 
 def _starts_at_minimum(event: str) -> bool:
-    """An installation has the replicas that are written, and the event `scale` tries all numbers itself."""
+    """Whether an event also starts at minReplicas. An installation does not, and `scale` tries all numbers by itself."""
     names = [name for stage in parse_event(event) for name in stage.events]
     return bool(names) and "scale" not in names
 
@@ -124,7 +132,7 @@ def _find_minimums(problem: Problem) -> dict[Ref, int]:
 def _scale_to_minimum(problem: Problem) -> Problem:
     minimums = _find_minimums(problem)
     objects = tuple(
-        each | {"spec": each["spec"] | {"replicas": minimums[ref_of(each)]}} if ref_of(each) in minimums else each
-        for each in _get_installed(problem)
+        value | {"spec": value["spec"] | {"replicas": minimums[ref_of(value)]}} if ref_of(value) in minimums else value
+        for value in _get_installed(problem)
     )
     return replace(problem, objects=objects) if problem.old is None else replace(problem, old=objects)

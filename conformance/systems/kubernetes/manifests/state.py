@@ -1,7 +1,13 @@
-"""The state of a group of workloads, without generated names, uids, versions or clocks.
+"""The compact state on which the search of `kubeproof manifests` works.
 
-A pod is one number: the number of its template, whether a drain waits for it, and its phase. Equal pods are equal numbers, so
-that states which differ only in names are the same. What a node holds is interned, and a state has only its number.
+A search may visit millions of states, so they consist of small integers instead of API objects, and have no names, UIDs,
+versions or clocks. A pod is a single integer:
+
+    template number << TEMPLATE | AWAITED (if a drain waits for it) | phase
+
+Interchangeable pods are therefore equal. The content of a node (`Host`) is interned by `Hosts`, so a state holds just one
+number per node. A pod's *slot* is the index of its node, or NOWHERE. `world/` converts these numbers back to objects whenever
+code of `impl/` must be called.
 """
 
 from __future__ import annotations
@@ -15,13 +21,13 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Verb, Wr
 from kubeproof.impl.client.times import timestamp
 
 PENDING, NOMINATED, STARTING, UNREADY, READY, AVAILABLE, TERMINATING, PREEMPTED, COMPLETED = range(9)
-"""The phases of a pod. One that is READY has not been so for minReadySeconds; one that is PREEMPTED is terminating, too."""
+"""The phases of a pod. A READY pod becomes AVAILABLE after minReadySeconds. A PREEMPTED pod is terminating, too."""
 PHASE, AWAITED, TEMPLATE = 15, 16, 5
 """The mask of the phase, the bit that says that a drain waits for the pod, and the shift of the template's number."""
 GONE = -1
 """Stands for a pod that does not exist."""
 NOWHERE = -1
-"""The place of pods without a node. Those of DaemonSets, and nominated ones, are at the node for which they wait."""
+"""The slot of pods without a node. Pending pods of DaemonSets, and nominated pods, are at the node for which they wait."""
 UP, DRAINING, UPGRADING, CORDONED, DEAD, UNREACHABLE = range(6)
 """The phases of a node. The control plane has not yet noticed the failure of one that is DEAD."""
 
@@ -29,7 +35,7 @@ NOW = 1_767_225_600.0
 """The time of every call of impl/. What waits for a time is a step of its own instead, which may come at any moment."""
 LONG_AGO = timestamp(NOW - 1_000_000)
 SINGLE_CHANGES_MAX = 100
-"""Each single change copies and remembers all pods of its node. For more changes, that is slower than counting the pods."""
+"""Above this many changes in one step, rebuilding all nodes is faster than interning each intermediate `Host`."""
 
 Key = TypeVar("Key", bound=Hashable)
 Value = TypeVar("Value")
@@ -47,17 +53,17 @@ class Memo(dict[Key, Value], Generic[Key, Value]):
 
 
 def in_phase(pod: int, phase: int) -> int:
-    """The same pod in another phase."""
+    """Return the same pod in another phase."""
     return pod & ~PHASE | phase
 
 
 class Host(NamedTuple):
-    """What a node holds."""
+    """The content of a node: its phase, its sorted pods, and its local volumes."""
 
     phase: int = UP
     pods: tuple[int, ...] = ()
     claims: tuple[int, ...] = ()
-    """Those whose volumes were provisioned on this node."""
+    """The claims whose volumes were provisioned on this node."""
 
 
 class Due(NamedTuple):
@@ -82,28 +88,28 @@ Counts = tuple[tuple[int, int], ...]
 
 
 class Outage(NamedTuple):
-    """The statuses as they stay while the controller manager has no leader."""
+    """The statuses that are frozen while the controller manager has no leader."""
 
     budgets: tuple[BudgetStatus, ...]
     counts: tuple[Counts, ...]
 
 
 class Promise(NamedTuple):
-    """What was true when a stage began, and has to stay so."""
+    """The Services and budgets that were healthy when a stage started, and must stay so. They are given by their indexes."""
 
     services: tuple[int, ...] = ()
     single_services: tuple[int, ...] = ()
-    """Those with a single replica, whose outage is only a note."""
+    """The Services with a single replica, whose outage is only a note."""
     budgets: tuple[tuple[int, int], ...] = ()
-    """Each with the number of healthy pods that it requires."""
+    """Each budget, with the number of healthy pods that it requires."""
     carried_budgets: tuple[tuple[int, int], ...] = ()
-    """The same for those that only their former selectors meet. Old pods count for them until new ones take their place."""
+    """The same for budgets that are met only under their former selectors. Old pods count until new ones replace them."""
     floors: tuple[tuple[int, int], ...] = ()
     """The budgets that no placement keeps, each with the number of healthy pods that the best one leaves it."""
 
 
 class State(NamedTuple):
-    """All that the next steps depend on."""
+    """The state of one group of workloads. It has everything on which the next steps depend."""
 
     nodes: tuple[int, ...]
     """The number of each node's Host."""
@@ -125,7 +131,10 @@ class State(NamedTuple):
 
 
 class PodChange(NamedTuple):
-    """A pod comes, goes, moves or changes its phase. A change without a verb is not shown."""
+    """A pod is created, removed, moved or changes its phase: `before` in the slot `source` becomes `after` in `target`.
+
+    A change without a verb does not appear in counterexamples.
+    """
 
     verb: Verb | None
     source: int
@@ -146,7 +155,7 @@ class Move(NamedTuple):
 
 
 class Hosts:
-    """Numbers for what nodes hold. An empty node that is up has the number 0."""
+    """Interns the contents of nodes, and reads and updates the pods of states. An empty node that is up has the number 0."""
 
     def __init__(self) -> None:
         self.all: list[Host] = []
@@ -155,7 +164,7 @@ class Hosts:
         assert self.numbers[Host()] == 0
 
     def changed(self, state: State, changes: Sequence[PodChange]) -> State:
-        """The state after some changes of pods."""
+        """Return the state after some changes of pods."""
         if len(changes) > SINGLE_CHANGES_MAX:
             return self._change_at_once(state, changes)
         nodes = [*state.nodes]
@@ -175,15 +184,15 @@ class Hosts:
         return State(tuple(nodes), waiting, *state[2:])
 
     def with_host(self, state: State, node: int, host: Host) -> State:
-        """The state in which a node holds something else."""
+        """Return the state with another content of one node."""
         return state._replace(nodes=(*state.nodes[:node], self.numbers[host], *state.nodes[node + 1 :]))
 
     def with_phase(self, state: State, node: int, phase: int) -> State:
-        """The state in which a node is in another phase."""
+        """Return the state with one node in another phase."""
         return self.with_host(state, node, self.all[state.nodes[node]]._replace(phase=phase))
 
     def pods(self, state: State) -> list[tuple[int, int]]:
-        """All pods with their places, sorted."""
+        """Return all pods with their slots, sorted."""
         hosts = self.all
         pods = [(pod, node) for node, number in enumerate(state.nodes) if number for pod in hosts[number].pods]
         pods += [(pod, NOWHERE) for pod in state.waiting]
@@ -191,28 +200,28 @@ class Hosts:
         return pods
 
     def ready_pods(self, state: State) -> list[tuple[int, int]]:
-        """The ready pods on live nodes, with their places."""
-        ready = [(pod, place) for pod, place in self.pods(state) if pod & PHASE in (READY, AVAILABLE)]
-        return [(pod, place) for pod, place in ready if self.phase(state, place) < DEAD]
+        """Return the ready pods on live nodes, with their slots."""
+        ready = [(pod, slot) for pod, slot in self.pods(state) if pod & PHASE in (READY, AVAILABLE)]
+        return [(pod, slot) for pod, slot in ready if self.phase(state, slot) < DEAD]
 
-    def phase(self, state: State, place: int) -> int:
-        """The phase of a node; UP for pods without one."""
-        return UP if place == NOWHERE else self.all[state.nodes[place]].phase
+    def phase(self, state: State, slot: int) -> int:
+        """Return the phase of the node in a slot, or UP for NOWHERE."""
+        return UP if slot == NOWHERE else self.all[state.nodes[slot]].phase
 
     def _new(self, host: Host) -> int:
         self.all.append(host)
         return len(self.all) - 1
 
     def _change_at_once(self, state: State, changes: Sequence[PodChange]) -> State:
-        pods = {place: Counter(self.all[number].pods) for place, number in enumerate(state.nodes)}
+        pods = {slot: Counter(self.all[number].pods) for slot, number in enumerate(state.nodes)}
         pods[NOWHERE] = Counter(state.waiting)
-        for each in changes:
-            if each.before != GONE:
-                pods[each.source][each.before] -= 1
-            if each.after != GONE:
-                pods[each.target][each.after] += 1
-        held = {place: tuple(sorted(some.elements())) for place, some in pods.items()}
-        nodes = [self.numbers[self.all[number]._replace(pods=held[place])] for place, number in enumerate(state.nodes)]
+        for change in changes:
+            if change.before != GONE:
+                pods[change.source][change.before] -= 1
+            if change.after != GONE:
+                pods[change.target][change.after] += 1
+        held = {slot: tuple(sorted(counts.elements())) for slot, counts in pods.items()}
+        nodes = [self.numbers[self.all[number]._replace(pods=held[slot])] for slot, number in enumerate(state.nodes)]
         return state._replace(nodes=tuple(nodes), waiting=held[NOWHERE])
 
     def _change(self, key: tuple[int, int, int]) -> int:

@@ -1,4 +1,9 @@
-"""Hazards for the requests that a Service forwards. They follow from the manifests alone, and are notes unless forbidden."""
+"""Static checks for workloads behind a Service that may drop requests.
+
+The search counts ready pods, and cannot tell whether a ready pod actually serves. So three common mistakes are found by reading
+the manifests instead: a missing readiness probe, a missing preStop hook, and a Job whose pods a Service selects. `kubeproof
+manifests` reports these *hazards* as notes, or as violations if the user names them with `--forbid`.
+"""
 
 from __future__ import annotations
 
@@ -56,15 +61,15 @@ def add_forbidden(inventory: Inventory, outcome: Outcome) -> Outcome:
     forbidden = inventory.problem.forbidden
     if not forbidden:
         return outcome
-    found = [each for name in forbidden for each in find_counterexamples(inventory, outcome.event, name)]
-    violated = {each.violation.property for each in found}
+    found = [example for name in forbidden for example in find_counterexamples(inventory, outcome.event, name)]
+    violated = {example.violation.property for example in found}
     verdicts = {name: Verdict.VIOLATED if name in violated else Verdict.HOLDS for name in forbidden}
     return replace(outcome, properties={**outcome.properties, **verdicts}, counterexamples=(*outcome.counterexamples, *found))
 
 
 def find_counterexamples(inventory: Inventory, event: str, hazard: str) -> Iterator[Counterexample]:
-    """Yield the violations that a hazard is. They need no step."""
-    nodes = [NodeView(each["metadata"]["name"], each["metadata"]["labels"].get(ZONE, ""), "ready") for each in inventory.nodes]
+    """Yield a counterexample without steps for each workload that has a hazard."""
+    nodes = [NodeView(node["metadata"]["name"], node["metadata"]["labels"].get(ZONE, ""), "ready") for node in inventory.nodes]
     for (name, ref), service in find_hazards(inventory).items():
         if name == hazard:
             violation = Violation(name, ref, (ref,), f"{ref} {HAZARDS[name]} ({service})")
@@ -72,18 +77,18 @@ def find_counterexamples(inventory: Inventory, event: str, hazard: str) -> Itera
 
 
 def find_serving(pod: Json, service: Json) -> dict[str, int | str | None]:
-    """Return the containers to which a Service forwards, each with a TCP port. Those of a sidecar count, too.
+    """Return the containers, including sidecars, to which a Service forwards, each with a TCP port if it has one.
 
-    A port need not be declared unless the Service calls it by name. Then any container may have it.
+    A numeric target port need not be declared. If no container declares one of the ports, any container may be serving it.
     """
-    sidecars = [each for each in pod.get("initContainers") or () if each.get("restartPolicy") == "Always"]
+    sidecars = [init for init in pod.get("initContainers") or () if init.get("restartPolicy") == "Always"]
     declared: dict[str, int | str | None] = {}
     guessed: dict[str, int | str | None] = {}
     for port in service["spec"].get("ports") or ():
         target = port.get("targetPort") or port["port"]
         probed = target if port.get("protocol", "TCP") == "TCP" else None
         for container in (*pod["containers"], *sidecars):
-            if any(target in (each.get("name"), each["containerPort"]) for each in container.get("ports") or ()):
+            if any(target in (exposed.get("name"), exposed["containerPort"]) for exposed in container.get("ports") or ()):
                 declared[container["name"]] = declared.get(container["name"]) or probed
             elif isinstance(target, int):
                 guessed[container["name"]] = guessed.get(container["name"]) or probed
@@ -100,9 +105,13 @@ def hazards_of(kind: str, pod: Json, service: Json) -> Iterator[str]:
         return
     if service["spec"].get("publishNotReadyAddresses"):  # It is for finding peers, which expect failures.
         return
-    serving = [each for each in (*pod["containers"], *(pod.get("initContainers") or ())) if each["name"] in names]
-    if not pod.get("readinessGates") and not any("readinessProbe" in each or "startupProbe" in each for each in serving):
+    serving = [container for container in (*pod["containers"], *(pod.get("initContainers") or ())) if container["name"] in names]
+    if not pod.get("readinessGates") and not any(
+        "readinessProbe" in container or "startupProbe" in container for container in serving
+    ):
         yield NO_PROBE
     # No proxy forwards for a headless Service.
-    if service["spec"].get("clusterIP") != "None" and not any("preStop" in (each.get("lifecycle") or ()) for each in serving):
+    if service["spec"].get("clusterIP") != "None" and not any(
+        "preStop" in (container.get("lifecycle") or ()) for container in serving
+    ):
         yield NO_PRE_STOP

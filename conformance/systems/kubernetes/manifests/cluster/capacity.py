@@ -1,8 +1,11 @@
-"""The capacity of nodes: what pods outside a group take, and whether they might leave too little.
+"""Bounds how much node capacity the pods outside a group may take, so that groups can be searched separately.
 
-Pods of a dump that an event does not move are load. All other pods are rivals, which might be anywhere. The weight of a pod is
-the largest share of a node that it requests of any resource. To keep a pod off a node, rivals must add some weight there: the
-node's cost. Nodes whose costs add up to more than the weight of all rivals cannot all be full.
+A search sees only its own group, but all groups share the nodes. The other pods are of two sorts. Those of a dump that the
+event does not move are *load*, and are simply subtracted from their nodes. The rest are *rivals*, which might be anywhere.
+
+A counting argument limits what rivals can do. The *weight* of a pod is the largest share of a node that it requests of any
+resource. The *cost* of a node is the weight that rivals must put there to keep a pod of the group off it. If the costs of some
+nodes add up to more than the weight of all rivals, they cannot all be full. `world/crowding.py` applies this during the search.
 """
 
 from __future__ import annotations
@@ -24,13 +27,14 @@ Request = tuple[tuple[str, int], ...]
 
 @remembered
 def request_of(pod: PodInfo) -> Request:
-    """What a pod takes."""
+    """Return what a pod requests of each resource."""
     return tuple(sorted([(name, amount) for name, amount in (requests(pod) | {"pods": 1}).items() if amount]))
 
 
 def largest(all_requests: Iterable[Request]) -> Request:
-    """The most that any of them takes of each resource."""
-    return tuple(dict(sorted([each for request in all_requests for each in request])).items())
+    """Return the maximum of several requests for each resource."""
+    # The pairs are sorted, so the dictionary keeps the largest amount for each name.
+    return tuple(dict(sorted([pair for request in all_requests for pair in request])).items())
 
 
 class Demand:
@@ -40,7 +44,7 @@ class Demand:
         nodes = [*map(ObjectInfo, inventory.nodes)]
         self.offered = {node.name: allocatable(node) for node in nodes}
         self.zones = {node.name: node.labels.get(ZONE, "") for node in nodes}
-        self.scale = dict(largest([tuple(each.items()) for each in self.offered.values()]))
+        self.scale = dict(largest([tuple(amounts.items()) for amounts in self.offered.values()]))
         self.requests = {workload: largest(map(request_of, pods)) for workload, pods in inventory.samples.items()}
         self.priorities = {workload: {pod.priority for pod in pods} for workload, pods in inventory.samples.items()}
         self.placed = {
@@ -48,16 +52,16 @@ class Demand:
             for workload in inventory.workloads
         }
         self.weights: Memo[tuple[Request, tuple[str, ...]], float] = Memo(self._weight)
-        """By a request, and the resources that count."""
+        """The weight of a request, given the names of the resources that count."""
         self.motion: Memo[tuple[Stage, ...], dict[Workload, tuple[bool, int]]] = Memo(self._motion)
-        """For each workload whether its pods are load, and how many others it may have."""
+        """For an event and each workload: whether its existing pods are load, and how many rivals it may have."""
 
     def _weight(self, key: tuple[Request, tuple[str, ...]]) -> float:
         request, names = key
         return max(amount / (self.scale.get(name) or 1) for name, amount in request if name in names)
 
     def _motion(self, stages: tuple[Stage, ...]) -> dict[Workload, tuple[bool, int]]:
-        events = {each for stage in stages for each in stage.events}
+        events = {event for stage in stages for event in stage.events}
         motion = {}
         for workload, placed in self.placed.items():
             is_daemon = workload.ref.kind == "DaemonSet"
@@ -73,38 +77,39 @@ class Capacity:
 
     def __init__(self, demand: Demand, own: Collection[Workload], stages: tuple[Stage, ...]) -> None:
         self._demand = demand
-        self._faults = [each for stage in stages for each in stage.events if each in FAULTS]
+        self._faults = [event for stage in stages for event in stage.events if event in FAULTS]
         self.free = {node: dict(amounts) for node, amounts in demand.offered.items()}
-        """What the load leaves."""
-        self.own_request = largest([demand.requests[each] for each in own])
-        self.has_equal_requests = len({demand.requests[each] for each in own}) == 1 and all(
-            len(each.versions) == 1 for each in own
-        )
+        """The resources of each node that remain after the load."""
+        self.own_request = largest([demand.requests[member] for member in own])
+        distinct_requests = {demand.requests[member] for member in own}
+        self.has_equal_requests = len(distinct_requests) == 1 and all(len(member.versions) == 1 for member in own)
         self._rivals: Counter[Request] = Counter()
         self._reserved: Counter[str] = Counter()
         """What DaemonSets may take on every node."""
         self._displaced: list[tuple[str, Request]] = []
+        """The load that a drain or a failure would turn into rivals, each pod with its node."""
         members = set(own)
-        others = [each for each in demand.placed if each not in members]
-        self._lowest_priority = min([priority for each in others for priority in demand.priorities[each]], default=None)
+        others = [other for other in demand.placed if other not in members]
+        self._lowest_priority = min([priority for other in others for priority in demand.priorities[other]], default=None)
         for workload in others:
             self._add(workload, *demand.motion[stages][workload])
-        self.is_ample = self._fits_everywhere([(demand.requests[each], each.peak(stages)) for each in own])
+        self.is_ample = self._fits_everywhere([(demand.requests[member], member.peak(stages)) for member in own])
         """Whether each node can take all pods of the group together with all rivals. Then capacity decides nothing."""
+        # The unary plus drops the entries of a Counter that are zero.
         self.has_rivals = not self.is_ample and bool(+self._rivals or +self._reserved or (self._displaced and self._faults))
         self.rival_weight: Memo[Request, float] = Memo(self._rival_weight)
         """The weight of all rivals against a request."""
         self.cost: Memo[tuple[str, Request], float] = Memo(self._cost)
-        """By a node without pods of the group, and a request."""
+        """The cost of a node that has no pods of the group, for a request."""
 
     def slots(self, node: str) -> int:
-        """How many pods of the group a node takes at least."""
+        """Return how many pods of the group fit on a node if all have the largest request."""
         return max(0, min(self.free[node].get(name, 0) // amount for name, amount in self.own_request))
 
     def weight(self, pods: Iterable[Request], request: Request) -> float:
-        """The weight of some pods against a request."""
+        """Return the total weight of some pods, counting only the resources that `request` needs."""
         names = tuple([name for name, _ in request])
-        return sum(self._demand.weights[each, names] for each in pods)
+        return sum(self._demand.weights[pod, names] for pod in pods)
 
     def outranks_others(self, priority: int) -> bool:
         """Whether a pod may preempt pods outside the group."""
@@ -116,7 +121,9 @@ class Capacity:
             self._reserved.update({name: amount * count for name, amount in request})
         else:
             self._rivals[request] += count
-        for node, taken in self._demand.placed[workload] if is_load else ():
+        if not is_load:
+            return
+        for node, taken in self._demand.placed[workload]:
             free = self.free[node]
             for name, amount in taken:
                 free[name] = free.get(name, 0) - amount
@@ -134,16 +141,18 @@ class Capacity:
         return all(free.get(name, 0) >= needed[name] for free in self.free.values() for name, _ in self.own_request)
 
     def _rival_weight(self, request: Request) -> float:
+        """Return the weight of all rivals. Each fault adds the load of the heaviest node or zone, which it may displace."""
         by_node: dict[str, list[Request]] = {}
         by_zone: dict[str, list[Request]] = {}
-        for node, taken in self._displaced if self._faults else ():
-            by_node.setdefault(node, []).append(taken)
-            by_zone.setdefault(self._demand.zones[node], []).append(taken)
+        if self._faults:
+            for node, taken in self._displaced:
+                by_node.setdefault(node, []).append(taken)
+                by_zone.setdefault(self._demand.zones[node], []).append(taken)
         displaced = [self._heaviest(by_zone if fault == "zone_loss" else by_node, request) for fault in self._faults]
-        return sum(displaced) + sum(count * self.weight([each], request) for each, count in self._rivals.items())
+        return sum(displaced) + sum(count * self.weight([rival], request) for rival, count in self._rivals.items())
 
-    def _heaviest(self, places: Mapping[str, Sequence[Request]], request: Request) -> float:
-        return max([self.weight(pods, request) for pods in places.values()], default=0)
+    def _heaviest(self, domains: Mapping[str, Sequence[Request]], request: Request) -> float:
+        return max([self.weight(pods, request) for pods in domains.values()], default=0)
 
     def _cost(self, key: tuple[str, Request]) -> float:
         node, request = key

@@ -1,7 +1,11 @@
-"""The Services that a workload depends on: those of the webhooks that intercept its requests, and those that it is ready with.
+"""Finds the Services on which a workload depends, so that their pods are explored together with it.
 
-A dependency has a direction, as no step of a Service's pods reads their clients. So each group is explored with the groups that
-it depends on, and two clients of one webhook stay apart.
+A workload depends on a Service if that serves an admission webhook which intercepts its requests (`webhooks`), or if its pods
+declare that they need it to become ready (`needs`). A drain that takes down the webhook, for example, can block the creation of
+the replacement pods.
+
+A dependency has a direction, since the Service's pods are not affected by their clients. So `complete` adds to each group the
+groups that it depends on, while two clients of the same webhook are still explored separately.
 """
 
 from __future__ import annotations
@@ -20,13 +24,13 @@ class Dependencies:
 
     def __init__(self, inventory: Inventory, backends: Mapping[Ref, Sequence[Workload]]) -> None:
         self._inventory = inventory
-        self.backends = {ref: some for ref, some in backends.items() if not all(each.is_load for each in some)}
+        self.backends = {ref: selected for ref, selected in backends.items() if not all(backend.is_load for backend in selected)}
         """The Services whose pods are explored, with the workloads that they may select."""
         self._intercepted: dict[Workload, dict[Webhook, set[Operation]]] = {}
         self._needs: dict[Workload, set[Needs]] = {}
         for workload in inventory.workloads:
             self._intercepted[workload] = self._find_intercepted(workload)
-            needs = {find_needs(workload.versions[-1], template_of(each)) for each in workload.versions}
+            needs = {find_needs(workload.versions[-1], template_of(version)) for version in workload.versions}
             self._needs[workload] = needs - {NO_NEEDS}
 
     def webhooks_of(self, workloads: Iterable[Workload]) -> dict[Webhook, set[Operation]]:
@@ -39,7 +43,7 @@ class Dependencies:
 
     def needs_of(self, workloads: Iterable[Workload]) -> set[Needs]:
         """Return the needs that some workloads declare, in any version."""
-        return {each for workload in workloads for each in self._needs[workload]}
+        return {needs for workload in workloads for needs in self._needs[workload]}
 
     def is_dependent(self, workload: Workload) -> bool:
         """Return whether a workload has a webhook or declares needs."""
@@ -52,14 +56,14 @@ class Dependencies:
         for group in groups:
             members = {*group}
             while missing := self._providers(members) - members:
-                members.update(*[group_of.get(each, (each,)) for each in missing])
+                members.update(*[group_of.get(provider, (provider,)) for provider in missing])
             is_alone = len(members) == len(group)
-            completed.append(group if is_alone else tuple([each for each in self._inventory.workloads if each in members]))
+            completed.append(group if is_alone else tuple([member for member in self._inventory.workloads if member in members]))
         return [*dict.fromkeys(completed)]
 
     def _providers(self, workloads: set[Workload]) -> set[Workload]:
-        services = [each.service for each in self.webhooks_of(workloads)]
-        services += [service for each in self.needs_of(workloads) for service in each.services]
+        services = [webhook.service for webhook in self.webhooks_of(workloads)]
+        services += [service for needs in self.needs_of(workloads) for service in needs.services]
         return {workload for service in services if service in self.backends for workload in self.backends[service]}
 
     def _find_intercepted(self, workload: Workload) -> dict[Webhook, set[Operation]]:

@@ -1,4 +1,9 @@
-"""What is known of storage drivers: where the volumes of a class can be used, and whether they are attached to nodes."""
+"""Heuristics about storage drivers: from which nodes a volume can be used (its *reach*), and whether it must be attached.
+
+Both decide whether a pod with a volume can move after a drain or a failure, but manifests do not state them. So they are
+inferred from the provisioner's name and the parameters of the StorageClass. A "local" volume stays on its node, an "nfs" volume
+works anywhere, and an unknown one is taken for a zonal cloud disk. `storage` applies this to each claim.
+"""
 
 from __future__ import annotations
 
@@ -10,9 +15,11 @@ from kubeproof.impl.scheduler.plugins.volume_matching import NO_PROVISIONER
 
 Reach = Literal["node", "zone", "two zones", "anywhere"]
 LOCAL = ("local", "hostpath", "lvm", "zfs")
+"""Substrings of the names of provisioners whose volumes stay on one node."""
 NETWORKED = ("ceph", "rbd", "longhorn", "portworx")
+"""The same for volumes that can be attached to any node."""
 SHARED = ("nfs", "efs", "file", "smb")
-"""Parts of the names of provisioners whose volumes stay on a node, can be attached anywhere, or need no attaching."""
+"""The same for volumes that any node can use without attaching them."""
 UNATTACHED = ("nfs", "hostPath", "local", "cephfs", "azureFile", "glusterfs")
 GOOGLE = ("pd.csi.storage.gke.io", "kubernetes.io/gce-pd")
 AZURE = ("disk.csi.azure.com", "kubernetes.io/azure-disk")

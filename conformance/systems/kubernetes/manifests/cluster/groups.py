@@ -1,10 +1,14 @@
-"""Groups: the workloads that have to be explored together, because one reads or uses what another has.
+"""Splits the workloads into independent groups, so that `kubeproof manifests` can search each group on its own.
 
-The capacity of nodes joins no workloads here. Whether it may get short is found out during the search (capacity.py).
+The state spaces of workloads multiply if they are searched together. Two workloads need that only if one can affect the other:
+through a common disruption budget, affinity or spreading, a host port, a volume, or a quota that may run out. The groups are
+the connected components of these links.
 
-Neither does a Service, unless a step reads its endpoints (dependencies.py). The default spreading uses its selector, but only
-with that of the pod's ReplicaSet or StatefulSet. A Service of several groups is available if one of them always has a ready
-pod for it. If none does, they are explored together, for this Service alone (exploration.py).
+Node capacity links no workloads here. The search finds out whether it may run short (`capacity`).
+
+Neither does a common Service, unless a step reads its endpoints (`dependencies`). The default spreading uses its selector, but
+only together with that of the pod's ReplicaSet or StatefulSet. A Service of several groups is available if one of them always
+has a ready pod for it. If none does, they are explored together, for this Service alone (`exploration`).
 """
 
 from __future__ import annotations
@@ -49,7 +53,7 @@ class Group(NamedTuple):
     shared: frozenset[Ref]
     """The Services that also select pods of other groups."""
     webhooks: Mapping[Webhook, set[Operation]] = {}
-    """Those that fail closed, with the requests for these workloads that they intercept."""
+    """The webhooks that fail closed, each with the requests for these workloads that it intercepts."""
     has_needs: bool = False
     """Whether the readiness of some pods depends on others."""
     dependents: frozenset[Workload] = frozenset()
@@ -57,102 +61,120 @@ class Group(NamedTuple):
 
 
 class Relations:
-    """What the workloads of an inventory have to do with each other."""
+    """The links between the workloads of an inventory. A link is a list of workloads that must be in one group."""
 
     def __init__(self, inventory: Inventory) -> None:
         self._inventory = inventory
         self._by_namespace: dict[str, list[Workload]] = {}
         for workload in inventory.workloads:
             self._by_namespace.setdefault(workload.ref.namespace, []).append(workload)
-        self._services = [(each, self._of_service(each)) for each in inventory.services]
-        self._budgets = [(each, self._of_budget(each)) for each in inventory.budgets]
-        self._links = [*self._by_services(), *[some for _, some in self._budgets], *self._by_selectors(), *self._by_sharing()]
+        self._services = [(service, self._of_service(service)) for service in inventory.services]
+        self._budgets = [(budget, self._of_budget(budget)) for budget in inventory.budgets]
+        self._links = [
+            *self._by_services(),
+            *[covered for _, covered in self._budgets],
+            *self._by_selectors(),
+            *self._by_sharing(),
+        ]
         self.dependencies = Dependencies(inventory, self.backends())
         self.limited = cache(self._limited)
 
     def groups(self, stages: tuple[Stage, ...]) -> list[tuple[Workload, ...]]:
-        """The smallest sets of workloads that depend on no others, in the order of the input."""
+        """Return the smallest sets of workloads that depend on no others, in the order of the input."""
         joined = {workload: [workload] for workload in self._inventory.workloads}
         for link in (*self._links, *[self._by_namespace[namespace] for namespace in sorted(self.limited(stages))]):
-            for other in link[1:] if not all(each.is_load for each in link) else ():
-                one = joined[link[0]]
-                two = joined[other]
-                if one is not two:
-                    one += two
-                    joined |= dict.fromkeys(two, one)
+            if all(member.is_load for member in link):
+                continue
+            for other in link[1:]:
+                merged = joined[link[0]]
+                absorbed = joined[other]
+                if merged is not absorbed:
+                    merged += absorbed
+                    joined |= dict.fromkeys(absorbed, merged)
         ordered: dict[int, list[Workload]] = {}
         for workload, members in joined.items():
             ordered.setdefault(id(members), []).append(workload)
-        groups = [tuple(members) for members in ordered.values() if not all(each.is_load for each in members)]
+        groups = [tuple(members) for members in ordered.values() if not all(member.is_load for member in members)]
         return self.dependencies.complete(groups)
 
     def group(self, workloads: Sequence[Workload], stages: tuple[Stage, ...]) -> Group:
-        """Some workloads with what selects them."""
-        own = {each for each in workloads if not each.is_load}
-        services = tuple([each for each, selected in self._services if not own.isdisjoint(selected)])
-        budgets = tuple([each for each, selected in self._budgets if not own.isdisjoint(selected)])
-        limited = self.limited(stages) & {each.ref.namespace for each in own}
+        """Return the `Group` of some workloads, with the Services, budgets and webhooks that concern them."""
+        own = {workload for workload in workloads if not workload.is_load}
+        services = tuple([service for service, selected in self._services if not own.isdisjoint(selected)])
+        budgets = tuple([budget for budget, selected in self._budgets if not own.isdisjoint(selected)])
+        limited = self.limited(stages) & {workload.ref.namespace for workload in own}
         members = set(workloads)
-        shared = [ref_of(each) for each, selected in self._services if own & {*selected} and not members.issuperset(selected)]
+        shared = [
+            ref_of(service) for service, selected in self._services if own & {*selected} and not members.issuperset(selected)
+        ]
         webhooks = self.dependencies.webhooks_of(workloads)
         has_needs = bool(self.dependencies.needs_of(workloads))
         dependents = frozenset(filter(self.dependencies.is_dependent, workloads))
         return Group(tuple(workloads), services, budgets, limited, frozenset(shared), webhooks, has_needs, dependents)
 
     def backends(self) -> dict[Ref, list[Workload]]:
-        """The workloads whose pods each Service may select."""
+        """Return the workloads whose pods each Service may select."""
         return {ref_of(service): selected for service, selected in self._services}
 
     def _limited(self, stages: tuple[Stage, ...]) -> frozenset[str]:
-        """The namespaces in which the pods of all workloads, terminating ones included, may exceed a quota."""
+        """Return the namespaces in which the pods of all workloads, including terminating ones, may exceed a quota."""
         api = self._inventory.api
         namespaces = self._inventory.api.quotas.keys() & self._by_namespace.keys()
-        return frozenset([each for each in namespaces if api.exceeds_quota(each, self._most(each, stages))])
+        return frozenset([namespace for namespace in namespaces if api.exceeds_quota(namespace, self._most(namespace, stages))])
 
     def _most(self, namespace: str, stages: Sequence[Stage]) -> Iterator[tuple[Json, int]]:
+        """Yield each sample pod of a namespace, with an upper bound on how many such pods can exist at a time."""
         # A pod on a node that is drained or lost uses quota while its replacement is created.
         replaced = sum(len(stage.events) for stage in stages)
         for workload in self._by_namespace[namespace]:
-            count = workload.peak(stages) + replaced * workload.replicas(stages) * (workload.ref.kind != "Pod")
-            count *= len(self._inventory.nodes) if workload.ref.kind == "DaemonSet" else 1
+            count = workload.peak(stages)
+            if workload.ref.kind != "Pod":
+                count += replaced * workload.replicas(stages)
+            if workload.ref.kind == "DaemonSet":
+                count *= len(self._inventory.nodes)
             for sample in self._inventory.samples[workload]:
                 yield {**sample.object}, count
 
     def _of_service(self, service: Json) -> list[Workload]:
         selectors = [service["spec"]["selector"], self._inventory.old_selectors.get(ref_of(service))]
         namespaces = [service["metadata"]["namespace"]]
-        return [
-            each for labels in selectors if labels for each in self._selected(selector_of({"matchLabels": labels}), namespaces)
-        ]
+        selected = []
+        for labels in selectors:
+            if labels:
+                selected += self._selected(selector_of({"matchLabels": labels}), namespaces)
+        return selected
 
     def _of_budget(self, budget: Json) -> list[Workload]:
         selectors = [budget["spec"].get("selector"), self._inventory.former_selectors.get(ref_of(budget))]
         namespaces = [budget["metadata"]["namespace"]]
-        return [
-            each for selector in selectors if selector is not None for each in self._selected(selector_of(selector), namespaces)
-        ]
+        selected = []
+        for selector in selectors:
+            if selector is not None:
+                selected += self._selected(selector_of(selector), namespaces)
+        return selected
 
     def _selected(self, selector: Selector, namespaces: Iterable[str]) -> list[Workload]:
-        loose = Selector(tuple([each for each in selector.requirements if each.key not in GENERATED]))
-        names = [
-            name for each in selector.requirements if each.key == NAME_LABEL and each.operator == "in" for name in each.values
+        """Return the workloads whose pods a selector may match. Of the generated labels, only a pod's name narrows this."""
+        loose = Selector(tuple([term for term in selector.requirements if term.key not in GENERATED]))
+        pod_names = [
+            name for term in selector.requirements if term.key == NAME_LABEL and term.operator == "in" for name in term.values
         ]
         return [
             workload
             for namespace in namespaces
             for workload in self._by_namespace.get(namespace, ())
             if any(loose.matches(pod.labels) for pod in self._inventory.samples[workload])
-            and (not names or any(workload.ref.name in (name, name.rpartition("-")[0]) for name in names))
+            and (not pod_names or any(workload.ref.name in (name, name.rpartition("-")[0]) for name in pod_names))
         ]
 
     def _by_services(self) -> Iterator[list[Workload]]:
-        """The default spreading of a pod without a ReplicaSet or StatefulSet counts all pods of its Services."""
+        """Yield the links of default spreading: for a pod without a ReplicaSet or StatefulSet, it counts all Service peers."""
         for _, selected in self._services:
-            if any(each.ref.kind in ("Job", "CronJob", "Pod") for each in selected):
+            if any(workload.ref.kind in ("Job", "CronJob", "Pod") for workload in selected):
                 yield selected
 
     def _by_selectors(self) -> Iterator[list[Workload]]:
-        """Affinity and spreading count other pods, in filters or in scores."""
+        """Yield the links of affinity and spreading, which count other pods in the scheduler's filters or scores."""
         for workload, pods in self._inventory.samples.items():
             for pod in pods:
                 for selector, namespaces in self._selectors(workload, pod):
@@ -169,10 +191,11 @@ class Relations:
             yield selector_of(workload.versions[0]["spec"]["selector"]), [pod.namespace]  # the scheduler's default spreading
 
     def _by_sharing(self) -> Iterable[list[Workload]]:
+        """Return the links between workloads that may use the same host port, disk, claim or volume."""
         users: dict[Hashable, list[Workload]] = {}
         for workload, pods in self._inventory.samples.items():
-            for thing in self._used(workload, pods):
-                users.setdefault(thing, []).append(workload)
+            for resource in self._used(workload, pods):
+                users.setdefault(resource, []).append(workload)
         return users.values()
 
     def _used(self, workload: Workload, pods: Iterable[PodInfo]) -> Iterator[Hashable]:
@@ -182,14 +205,15 @@ class Relations:
             yield from [("disk", kind) for volume in pod.spec.get("volumes") or () for kind in DISKS if kind in volume]
         for number in claims_of(self._inventory, workload):
             yield "claim", number
-            yield from [("volume", each["metadata"]["name"]) for each in storage.free_volumes(storage.claims[number])]
+            yield from [("volume", free["metadata"]["name"]) for free in storage.free_volumes(storage.claims[number])]
 
 
 def claims_of(inventory: Inventory, workload: Workload) -> list[int]:
-    """The numbers of all claims that the pods of a workload may use."""
+    """Return the numbers of all claims that the pods of a workload may use."""
     names = [name for pod in inventory.samples[workload] for name in claim_names(pod)]
-    for value in workload.versions if workload.ref.kind == "StatefulSet" else ():
-        start = (value["spec"].get("ordinals") or {}).get("start", 0)
-        count = workload.count_ordinals(is_scaled=True)
-        names += [name for ordinal in range(start, start + count) for name in claims_of_ordinal(value, ordinal).values()]
+    if workload.ref.kind == "StatefulSet":
+        for value in workload.versions:
+            start = (value["spec"].get("ordinals") or {}).get("start", 0)
+            count = workload.count_ordinals(is_scaled=True)
+            names += [name for ordinal in range(start, start + count) for name in claims_of_ordinal(value, ordinal).values()]
     return sorted({inventory.storage.number(workload.ref.namespace, name) for name in names})
