@@ -1,4 +1,9 @@
-"""Collects bands and marks in lanes, and chooses the marks that the terminal prints."""
+"""The data structure of the incident timeline, which is like a Gantt chart with a lane for each process.
+
+A `Band` is a period, such as a leader's term, and a `Mark` an event, such as a crash. Both point to the log line that shows
+them. The other modules of this folder add them. `build_incident` exports all lanes for the HTML report, and chooses the 20 most
+important marks for the terminal to print as sentences.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,10 @@ Place = tuple[str, int]
 
 
 class Weight(IntEnum):
-    """How much a mark matters. The last two get no sentence; UNFENCED are the further writes of a former leader."""
+    """How much a mark matters, the most important first.
+
+    WRONG is a violation. DRAWN and UNFENCED get no sentence; the latter is for the further writes of a former leader.
+    """
 
     WRONG = 0
     CRASH = 1
@@ -60,7 +68,7 @@ class Timeline:
         self._lanes: dict[str, list[Mark | Band]] = defaultdict(list)
 
     def add(self, lane: str, item: Mark | Band) -> None:
-        """Add something to a lane, unless its line has a date that no clock shows."""
+        """Add a mark or a band to a lane, unless its date is implausible."""
         if is_plausible(item[0]):
             self._lanes[lane].append(item)
 
@@ -68,23 +76,26 @@ class Timeline:
         """Return the field `incident` of a result."""
         lanes = []
         marks = []
-        times = [each.time if isinstance(each, Mark) else each.end for items in self._lanes.values() for each in items]
+        times = [item.time if isinstance(item, Mark) else item.end for items in self._lanes.values() for item in items]
         last = max(filter(isfinite, times), default=0.0)
+        # The lanes of gaps, such as "no Raft leader", come last.
         for name, items in sorted(self._lanes.items(), key=lambda lane: (lane[0].startswith("no "), lane[0])):
-            own = sorted(each for each in items if isinstance(each, Mark))
-            bands = sorted(each._replace(end=min(each.end, max(last, each.begin))) for each in items if isinstance(each, Band))
-            marks += own
-            lanes.append(TimelineLane(name, [*map(_export_band, bands[-IN_A_LANE:])], [*map(_export_mark, own[-IN_A_LANE:])]))
-        told = [each for each in marks if each.weight < Weight.DRAWN]
-        return Incident(lanes, [*map(_export_mark, _chosen(told))], omitted=max(0, len(told) - SENTENCES))
+            lane_marks = sorted(item for item in items if isinstance(item, Mark))
+            bands = sorted(item._replace(end=min(item.end, max(last, item.begin))) for item in items if isinstance(item, Band))
+            marks += lane_marks
+            lanes.append(
+                TimelineLane(name, [*map(_export_band, bands[-IN_A_LANE:])], [*map(_export_mark, lane_marks[-IN_A_LANE:])])
+            )
+        with_sentence = [item for item in marks if item.weight < Weight.DRAWN]
+        return Incident(lanes, [*map(_export_mark, _chosen(with_sentence))], omitted=max(0, len(with_sentence) - SENTENCES))
 
 
 def _chosen(marks: list[Mark]) -> list[Mark]:
-    """The weightiest marks. Among equal ones, those next to the first wrong thing, or else the latest."""
-    wrong = [each.time for each in marks if each.weight is Weight.WRONG]
-    centre = min(wrong, default=max((each.time for each in marks), default=0.0))
-    chosen = sorted(marks, key=lambda each: (each.weight, abs(each.time - centre)))[:SENTENCES]
-    return sorted(chosen, key=lambda each: (each.time, -each.weight))  # within a whole second, a cause comes first
+    """Return the most important marks, by time. Among equal ones prefer those near the first violation, or else the latest."""
+    wrong = [mark.time for mark in marks if mark.weight is Weight.WRONG]
+    centre = min(wrong, default=max((mark.time for mark in marks), default=0.0))
+    chosen = sorted(marks, key=lambda mark: (mark.weight, abs(mark.time - centre)))[:SENTENCES]
+    return sorted(chosen, key=lambda mark: (mark.time, -mark.weight))  # within a whole second, a cause comes first
 
 
 def _export_band(band: Band) -> TimelineBand:
@@ -97,5 +108,5 @@ def _export_mark(mark: Mark) -> TimelineMark:
 
 
 def mark_of(entry: Entry, weight: Weight, what: str) -> Mark:
-    """The mark of a line."""
+    """Return a mark at the time and the line of a log entry."""
     return Mark(entry.time, weight, what, (entry.log.path, entry.line))

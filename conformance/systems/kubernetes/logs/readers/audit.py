@@ -135,7 +135,7 @@ class AuditReader:
         self.servers = servers or Servers(context.clocks, context.processes)
         self._reads: dict[str, tuple[bytes, Document]] = {}
 
-    def facts(self, place: int, event: AuditEvent) -> Sequence[Fact]:
+    def read_facts(self, place: int, event: AuditEvent) -> Sequence[Fact]:
         """Return the facts in one audit event."""
         reference = event.object_ref
         status = event.response_status

@@ -65,7 +65,7 @@ class ClientReader:
     def __init__(self, context: Context) -> None:
         self._clock = context.clocks.add(is_one=True)
 
-    def facts(self, place: int, line: ClientLine) -> Sequence[Fact]:
+    def read_facts(self, place: int, line: ClientLine) -> Sequence[Fact]:
         """Return the facts in one line."""
         verb = VERBS.get(line.method)
         options = options_of(line.path)

@@ -55,7 +55,7 @@ class EtcdReader:
         self._stream.is_sorted = True
         self._resource = ""
 
-    def facts(self, place: int, line: EtcdLine) -> Sequence[Fact]:
+    def read_facts(self, place: int, line: EtcdLine) -> Sequence[Fact]:
         """Return the facts in one line. An update also reveals the revision at which its object was created."""
         stream = self._stream
         found = []

@@ -39,7 +39,7 @@ class Reader(Protocol):
     irrelevant lines.
     """
 
-    def facts(self, place: int, line: Any, /) -> Sequence[Fact]: ...
+    def read_facts(self, place: int, line: Any, /) -> Sequence[Fact]: ...
 
 
 class Lines:
@@ -67,7 +67,7 @@ class Lines:
         lines = BytesIO(block).readlines()  # several times as fast as to split the block
         decode = self._decode
         is_skipped = self._is_skipped
-        read = self.reader.facts
+        read = self.reader.read_facts
         found: list[Fact] = []
         for place, line in enumerate(lines, self.place):
             if line == b"\n" or is_skipped(line):

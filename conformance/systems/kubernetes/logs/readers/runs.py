@@ -55,7 +55,7 @@ class RunReader:
         self._context = context
         self._readers: dict[tuple[str, str], Any] = {}
 
-    def facts(self, place: int, line: RunLine) -> Sequence[Fact]:
+    def read_facts(self, place: int, line: RunLine) -> Sequence[Fact]:
         """Return the facts in one line. Actions without a reader describe what has happened to machines, and have none."""
         reader_class = ACTIONS.get(line.action)
         if reader_class is None:
@@ -64,5 +64,5 @@ class RunReader:
         reader = self._readers.get((line.action, line.actor))
         if reader is None:
             reader = self._readers[line.action, line.actor] = reader_class(self._context)
-        found: Sequence[Fact] = reader.facts(place, reader.decode(line.args))
+        found: Sequence[Fact] = reader.read_facts(place, reader.decode(line.args))
         return found

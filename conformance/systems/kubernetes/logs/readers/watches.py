@@ -75,7 +75,7 @@ class WatchReader:
         self._begun: dict[str, tuple[int, int, list[Sighting]]] = {}
         """By stream, the version, the last page and the items of a list that goes on in later lines."""
 
-    def facts(self, place: int, line: WatchLine) -> Sequence[Fact]:
+    def read_facts(self, place: int, line: WatchLine) -> Sequence[Fact]:
         """Return the facts in one line."""
         stream = self._open.get(line.stream)
         if stream is None:
@@ -173,7 +173,7 @@ class ListReader:
     def __init__(self, context: Context) -> None:
         self._clock = context.clocks.add()
 
-    def facts(self, place: int, line: dict[str, ListLine]) -> Sequence[Fact]:
+    def read_facts(self, place: int, line: dict[str, ListLine]) -> Sequence[Fact]:
         """Return the facts in one line."""
         found: list[Fact] = []
         for resource, response in line.items():
@@ -204,7 +204,7 @@ class StreamReader:
         self._printed: dict[str, int] = {}
         """By uid, a hash of the object without its version."""
 
-    def facts(self, place: int, raw: Raw) -> Sequence[Fact]:
+    def read_facts(self, place: int, raw: Raw) -> Sequence[Fact]:
         """Return the facts in one line."""
         line = self._decode_line(raw)
         content = bytes(raw)

@@ -1,4 +1,9 @@
-"""Finds the records in JSON of any shape and size, with their lines: an array of them, or the response of a collector's API."""
+"""A streaming JSON parser that finds the log records in a collector's export, such as a response of Loki or CloudWatch.
+
+Such a file is one large JSON document whose shape depends on the product. Instead of knowing each shape, this parser takes
+every element of an array for a possible record. It yields those that contain a keyword of messages.py, as flat fields with
+their line numbers. records.py feeds it line by line, and a truncated file still yields its records.
+"""
 
 from __future__ import annotations
 
@@ -89,14 +94,15 @@ class Document:
             self._add(closed.value, has_keyword=closed.has_keyword)
 
     def _complete(self, value: dict[str, Any] | list[Any]) -> Fields:
-        around = {name: field for each in self._open if isinstance(each.value, dict) for name, field in each.value.items()}
+        """Return a record's fields, with those of the objects around it. A row of a table gets the names of its columns."""
+        around = {name: field for parent in self._open if isinstance(parent.value, dict) for name, field in parent.value.items()}
         if isinstance(value, dict):
             return flatten(around | value)
         if all(map(_is_pair, value)):  # CloudWatch Logs Insights
             return flatten(around | {str(pair["field"]): pair["value"] for pair in value})
         columns = around.get("columns") or around.get("fields")  # Azure's Log Analytics, Elasticsearch's SQL, Splunk
         if isinstance(columns, list) and len(columns) == len(value):
-            names = [str(each.get("name") if isinstance(each, dict) else each) for each in columns]
+            names = [str(column.get("name") if isinstance(column, dict) else column) for column in columns]
             return flatten(dict(zip(names, value, strict=True)))
         # Without names, the longest cell is the message, and the others are its header.
         cells = sorted((str(cell) for cell in value if isinstance(cell, str | int | float)), key=len)
@@ -104,7 +110,7 @@ class Document:
 
 
 def _split(line: bytes) -> list[Any] | None:
-    """Return brackets as bytes, and other values decoded."""
+    """Return a line's brackets as bytes and its other values decoded, or None if it is not JSON."""
     try:
         return [token if token in _BRACKETS else msgspec.json.decode(token) for token in _TOKEN.findall(line)]
     except ValueError:

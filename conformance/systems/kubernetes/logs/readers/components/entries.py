@@ -1,4 +1,8 @@
-"""The lines of ordinary logs that are about leaders. There are few of them, so all are kept."""
+"""The parsed form of ordinary component logs: an `Entry` for each relevant line, and a `Log` for each process in a file.
+
+A line is relevant if it matches a pattern of messages.py, such as "became leader at term 5". There are few of these, so all
+stay in memory. reader.py builds them, and the checks of this folder and the incident timeline read them.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.origins im
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.times import Time
 
 AT_ONCE_S = 1.0
-"""Connections that break within this time have one cause."""
+"""Events within this time, such as broken connections, are taken to have one cause."""
 
 
 @dataclass(slots=True, eq=False)
@@ -28,7 +32,11 @@ class Log:
 
 @dataclass(slots=True, eq=False)
 class Entry:
-    """A line with what its pattern has found in it, as `Kind` explains, and its `Time`. It stands for `count` equal lines."""
+    """A recognized line, which stands for `count` equal ones.
+
+    `time` to `ahead_s` are the fields of its `Time`. `member`, `term` and `other` are what its pattern has captured; `Kind`
+    says what they mean for each message.
+    """
 
     log: Log = field(repr=False)
     line: int
@@ -51,5 +59,5 @@ class Entry:
     count: int = 1
 
     def evidence(self, what: str) -> Evidence:
-        """The line, as part of a proof."""
+        """Return this line as evidence for a violation."""
         return Evidence(self.log.path, self.line, what)

@@ -1,4 +1,9 @@
-"""Finds the fields of a record that have its message, its time and its process, by the names that collectors give them."""
+"""Guesses which fields of a structured log record hold the message, the time, the pod, the host and so on.
+
+Each collector has its own names: the message may be in `msg`, `log`, `textPayload` or `body`. `flatten` turns a nested record
+into dotted paths, and `find_layout` ranks these paths by lists of known names. So headers.py and origins.py need no code for
+any particular collector.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +60,7 @@ class Layout(NamedTuple):
 def find_layout(paths: tuple[str, ...]) -> Layout:
     """Sort the paths of a record by their meaning. A name is the last part of a path, or the last two, as in `pod.name`."""
     by_name: dict[str, list[str]] = {}
-    for path in sorted(paths, key=lambda each: each.count(".")):
+    for path in sorted(paths, key=lambda candidate: candidate.count(".")):
         parts = [_PUNCTUATION.sub("", part) for part in path.lower().replace("/", ".").split(".")]
         for name in {parts[-1], "".join(parts[-2:])}:
             by_name.setdefault(name, []).append(path)
@@ -81,7 +86,7 @@ def flatten(record: Mapping[str, Any], prefix: str = "") -> Fields:
 
 
 def decode_object(text: str) -> dict[str, Any] | None:
-    """Return the JSON object that a text is, if it is one."""
+    """Decode a text as a JSON object. Return None if it is not one."""
     try:
         value = msgspec.json.decode(text)
     except (ValueError, RecursionError):
@@ -106,9 +111,9 @@ def _unwrap(value: Any) -> Any:
 def _read_list(values: list[Any]) -> object:
     """Return a list as one text, or as an object."""
     if any(map(is_attribute, values)):
-        return {str(each["key"]): each["value"] for each in values if is_attribute(each)}
-    if all(isinstance(each, str) for each in values):
-        tags = [_TAG.fullmatch(each) for each in values]  # Datadog has `pod_name:web-1`.
+        return {str(item["key"]): item["value"] for item in values if is_attribute(item)}
+    if all(isinstance(item, str) for item in values):
+        tags = [_TAG.fullmatch(item) for item in values]  # Datadog has `pod_name:web-1`.
         return {tag[1]: tag[2] for tag in tags if tag} if len(tags) > 1 and any(tags) else "\n".join(values)
     with suppress(ValueError, TypeError):
         return bytes(values).decode(errors="replace")  # a message of journalctl

@@ -1,6 +1,9 @@
-"""Finds a component's message anywhere in a line or a record, then its time, then its process.
+"""Parses one line or record of a component's log into its message, its time and its process.
 
-Envelopes may be nested in any way, such as etcd's JSON in a line of journald in a record of Loki.
+The line may be wrapped in any number of envelopes, such as etcd's JSON in a line of journald in a record of Loki. So instead of
+parsing formats from the left, this module first searches for a known message (messages.py). All text before it is the "header",
+in which times.py and origins.py look for a timestamp and names. Outer envelopes supply what the inner ones lack. reader.py
+calls it for each candidate line.
 """
 
 from __future__ import annotations
@@ -48,7 +51,7 @@ _OWN_LEVEL = re.compile(r"(?<=\d) [CEWNID] \| |(?<=[\dZ]) \[[A-Z]{3,5}\] ")
 _AFTER_TIME = re.compile(rf" \{{[^{{}}]{{0,2048}}\}}|(?! (?i:{LEVELS})\b)(?: [\w.-]{{1,255}}){{1,2}}(?:\[\d{{1,10}}\])?: ")
 """The labels of logcli, or the machine and the program in a line of syslog."""
 _ABOUT_OBJECTS = (Kind.WORKS, Kind.HINT, Kind.CRASHES)
-"""The fields `pod` and `node` of such a message name its subject."""
+"""In these messages, the fields `pod` and `node` name what the message is about, not who has logged it."""
 
 
 class Message(NamedTuple):
@@ -59,18 +62,19 @@ class Message(NamedTuple):
     origin: Origin
 
     def within(self, outer: Message) -> Message:
-        """Add what an envelope says."""
+        """Return this message, completed with the time and origin of its envelope."""
         return Message(self.found, combine(self.time, outer.time), self.origin.within(outer.origin))
 
 
 def read_line(line: str, depth: int = 0) -> list[Message]:
     """Return the message of a line, or those of a record in it."""
-    line = _COLOUR.sub("", line) if "[" in line else line
-    begin = _OBJECT.search(line)
-    record = decode_object(line[begin.start() : line.rfind("}") + 1]) if begin and depth < ENVELOPES else None
-    if begin is None or record is None:
+    if "[" in line:
+        line = _COLOUR.sub("", line)
+    json_start = _OBJECT.search(line)
+    record = decode_object(line[json_start.start() : line.rfind("}") + 1]) if json_start and depth < ENVELOPES else None
+    if json_start is None or record is None:
         return [_read_text(line)]
-    prefix = line[: begin.start()]
+    prefix = line[: json_start.start()]
     fields = flatten(record)
     if not prefix:
         return read_record(fields, depth)
@@ -118,7 +122,7 @@ def _read_own(fields: Fields, path: str, time: Time | None) -> Message:
 
 
 def _append_fields(text: str, fields: Fields, parent: str) -> str:
-    """Fields follow the text as name=value, as in the lines of klog and hclog."""
+    """Append fields to a text as name=value, as in the lines of klog and hclog, so that the same patterns match."""
     return " ".join([text, *[f"{name.removeprefix(parent)}={value}" for name, value in fields.items()]])
 
 
@@ -144,7 +148,7 @@ def _read_text(line: str, *, is_envelope: bool = False) -> Message:
 
 
 def _find_end_of_header(text: str) -> int:
-    """What follows the last time is the process's own: a level, the name of a logger, a place in the code."""
+    """Return where a header ends: after its last time and that time's labels. The rest, such as a level, is the process's own."""
     level = _OWN_LEVEL.search(text)
     stamps = [*islice(STAMP.finditer(text, 0, level.start() if level else len(text)), ENVELOPES)]
     if not stamps:

@@ -1,4 +1,9 @@
-"""Reads the headings and the prompts under which people paste the lines of several processes into one file."""
+"""Recognizes the headings in a file into which someone has pasted the logs of several processes.
+
+In a bug report, each excerpt often follows a title such as `### master-1`, or a shell prompt such as `$ kubectl logs etcd-0`.
+That is the only sign of which process has written the next lines, and mixing up processes would give wrong verdicts. This
+module turns such a line into the file name that the excerpt would have had.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +46,7 @@ def begins_with_heading(lines: Iterable[bytes]) -> bool:
 
 
 def find_headings(block: bytes) -> Iterator[tuple[int, Heading]]:
-    """Yield the headings in whole lines, with the places at which they begin."""
+    """Yield the headings in a block of whole lines, with their offsets."""
     for line in _SHORT_LINE.finditer(block):
         if heading := _read_heading(line[0].decode(errors="replace")):
             yield line.start(), heading
@@ -79,7 +84,7 @@ def _read_command(words: list[str], host: str) -> Heading | None:
 
 
 def _name_container(words: list[str], host: str) -> str:
-    """The log of an earlier container is named like a rotated file."""
+    """Return the pod or container that a `logs` command names, or "". With --previous it is named like a rotated file."""
     arguments = pairwise(words[words.index("logs") :])
     names = [word for before, word in arguments if not word.startswith("-") and not _WITH_VALUE.fullmatch(before)]
     name = names[0].removeprefix("pod/").removeprefix("pods/") if names else ""

@@ -1,4 +1,12 @@
-"""Checks what the logs of client-go's electors can prove: that two processes have believed to lead at the same time."""
+"""Checks `one_active_leader` in components' own logs: that no two processes believed to hold a Lease at the same time.
+
+client-go's leader election logs when it acquires a Lease and when it fails to renew it. Together with lines that only a leader
+writes, such as "Successfully bound pod", that gives each process a period in which it believed to be leader: a `Belief`. Two
+beliefs that overlap by more than clocks may differ are a violation.
+
+If an overlap may be an artifact of time zones, of a missing file, or of several processes in one file, the verdict is
+`unknown`.
+"""
 
 from __future__ import annotations
 
@@ -21,10 +29,11 @@ ZONES_DIFFER_S = 14 * 60
 
 @dataclass(slots=True, eq=False)
 class Belief:
-    """A process believes to hold a Lease from `first` to `last` at least. The first line is its acquisition, or the log's.
+    """A process believes that it holds a Lease, at least from the line `first` to `last`.
 
-    It `is_given_up` at `last`, or else its log just ends, or goes on with a `restart`.
-    If it `is_mixed`, its log has several processes with its pid, so `first` and `last` may be of two.
+    `first` is its acquisition, or the first line of a log that starts later. `is_given_up` means that it steps down at `last`.
+    Otherwise its log just ends, or continues with a `restart`. `is_mixed` means that its log has several processes with the
+    same pid, so `first` and `last` may be from different ones.
     """
 
     lease: str
@@ -40,18 +49,18 @@ class Belief:
 
 
 def beliefs_in(logs: Sequence[Log]) -> dict[str, list[Belief]]:
-    """By Lease, the earliest first. A log may have been saved twice."""
-    found: dict[str, list[Belief]] = defaultdict(list)
+    """Return the beliefs by Lease, the earliest first, without duplicates from a log that was saved twice."""
+    by_lease: dict[str, list[Belief]] = defaultdict(list)
     beliefs = [belief for entries in _join_rotated(logs) for belief in _beliefs(entries)]
     mixed = {(log, pid) for log in logs for pid in _find_shared_pids(log)}
-    for belief in sorted(beliefs, key=lambda each: each.first.time):
+    for belief in sorted(beliefs, key=lambda other: other.first.time):
         belief.is_mixed = (belief.last.log, belief.last.pid) in mixed
-        same = found[belief.lease]
-        if not same or belief.first.time - same[-1].first.time >= 1 or belief.first.pid != same[-1].first.pid:
-            same.append(belief)
-        elif belief.last.time > same[-1].last.time:
-            same[-1] = belief
-    return found
+        of_lease = by_lease[belief.lease]
+        if not of_lease or belief.first.time - of_lease[-1].first.time >= 1 or belief.first.pid != of_lease[-1].first.pid:
+            of_lease.append(belief)
+        elif belief.last.time > of_lease[-1].last.time:
+            of_lease[-1] = belief
+    return by_lease
 
 
 def _find_shared_pids(log: Log) -> Iterator[str]:
@@ -59,29 +68,30 @@ def _find_shared_pids(log: Log) -> Iterator[str]:
     runs: dict[str, list[list[float]]] = defaultdict(list)
     for entry in log.entries:
         if entry.kind in (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.WORKS, *_ENDS):
-            own = runs[entry.pid]
-            if not own or entry.time < own[-1][-1] - CLOCKS_DIFFER_S:
-                own.append([])
-            own[-1].append(entry.time)
-    for pid, own in runs.items():
-        periods = sorted((min(run), max(run)) for run in own)
+            pid_runs = runs[entry.pid]
+            if not pid_runs or entry.time < pid_runs[-1][-1] - CLOCKS_DIFFER_S:
+                pid_runs.append([])
+            pid_runs[-1].append(entry.time)
+    for pid, pid_runs in runs.items():
+        periods = sorted((min(run), max(run)) for run in pid_runs)
         if any(later[0] < earlier[1] - CLOCKS_DIFFER_S for earlier, later in pairwise(periods)):
             yield pid
 
 
 def _join_rotated(logs: Iterable[Log]) -> Iterator[list[Entry]]:
-    """A process may acquire a Lease in one file, and give it up in the next."""
+    """Yield the entries of each log, with rotated files joined: a process may acquire a Lease in one, and lose it in the next."""
     by_name: dict[str, list[Log]] = defaultdict(list)
-    for log in sorted(logs, key=lambda each: each.entries[0].time):
+    for log in sorted(logs, key=lambda other: other.entries[0].time):
         by_name[log.name].append(log)
-    for same in by_name.values():
-        if are_successive(same):
-            yield [entry for log in same for entry in log.entries]
+    for namesakes in by_name.values():
+        if are_successive(namesakes):
+            yield [entry for log in namesakes for entry in log.entries]
         else:
-            yield from (log.entries for log in same)
+            yield from (log.entries for log in namesakes)
 
 
 def _beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
+    """Yield each belief in a log when it starts, and keep updating it from the later lines. Keys are (pid, Lease)."""
     held: dict[tuple[str, str], Belief] = {}
     first_of: dict[str, Entry] = {}
     waiting: set[tuple[str, str]] = set()
@@ -105,32 +115,37 @@ def _beliefs(entries: Iterable[Entry]) -> Iterator[Belief]:
             held[key] = latest[entry.pid] = Belief(entry.other, entry if entry.kind is Kind.ACQUIRES else first, entry)
             yield held[key]
         if entry.kind in (Kind.RENEWS, *_ENDS):
-            for own in [each for each in held if each[0] == entry.pid and entry.other in ("", each[1])]:
-                held[own].last, held[own].is_given_up, held[own].restart = entry, entry.kind is not Kind.RENEWS, None
-                if held[own].is_given_up:
-                    del held[own]
+            # A line that names no Lease, such as a shutdown, concerns all that the process holds.
+            for pid, lease in list(held):
+                if pid == entry.pid and entry.other in ("", lease):
+                    belief = held[pid, lease]
+                    belief.last = entry
+                    belief.is_given_up = entry.kind is not Kind.RENEWS
+                    belief.restart = None
+                    if belief.is_given_up:
+                        del held[pid, lease]
 
 
 def overlaps(beliefs: Sequence[Belief]) -> Iterator[tuple[Belief, Belief]]:
-    """The former leaders, each with the first process that has acquired the Lease while it still believed to hold it."""
-    for former, next_ in pairwise(beliefs):
-        if _is_late(former, next_) and not _may_be_two(former, next_):
-            yield former, next_
+    """Yield each stale leader, with the successor that has acquired the Lease while it still believed to hold it."""
+    for former, successor in pairwise(beliefs):
+        if _is_late(former, successor) and not _may_be_two(former, successor):
+            yield former, successor
 
 
-def _may_be_two(former: Belief, next_: Belief) -> bool:
+def _may_be_two(former: Belief, successor: Belief) -> bool:
     """Whether the late line of a former leader may be that of another process."""
-    return former.is_mixed or (former.last.log, former.last.pid) == (next_.first.log, next_.first.pid)
+    return former.is_mixed or (former.last.log, former.last.pid) == (successor.first.log, successor.first.pid)
 
 
-def _is_late(former: Belief, next_: Belief) -> bool:
-    return next_.first.kind is Kind.ACQUIRES and former.last.time - next_.first.time > CLOCKS_DIFFER_S
+def _is_late(former: Belief, successor: Belief) -> bool:
+    return successor.first.kind is Kind.ACQUIRES and former.last.time - successor.first.time > CLOCKS_DIFFER_S
 
 
 def check_lease(beliefs: Sequence[Belief], outcomes: Outcomes, audited: tuple[float, float] | None) -> None:
-    """Check all times but the `audited` ones.
+    """Check the beliefs about one Lease, except in the period that is `audited`, for which the audit log decides.
 
-    A log that just ends proves nothing: its process may have been killed, or may still believe to lead.
+    A log that just ends proves nothing: its process may have been killed, or may still believe that it is leader.
     """
     is_alone = len({belief.first.log for belief in beliefs}) == 1
     for former, next_ in pairwise(beliefs):
@@ -167,22 +182,22 @@ def _is_audited(first: Entry, last: Entry, audited: tuple[float, float] | None) 
     return audited is not None and audited[0] <= first.time and last.time <= audited[1] + CLOCKS_DIFFER_S
 
 
-def _find_doubt(former: Belief, next_: Belief, *, is_alone: bool) -> str:
-    """Say why a later line may show that a process has led for too long, if the logs do not tell whose line it is."""
-    if _is_late(former, next_) and _may_be_two(former, next_):
+def _find_doubt(former: Belief, successor: Belief, *, is_alone: bool) -> str:
+    """Return why the logs cannot rule out that two beliefs overlap, or "" if they can."""
+    if _is_late(former, successor) and _may_be_two(former, successor):
         place = f"{former.last.log.path}:{former.last.line}"
         return f"{place} may be of any of the processes in that file, whose times go back: save each pod's log apart"
-    if next_.first.kind is not Kind.ACQUIRES:
-        has_ended = (former.is_given_up or former.restart) and former.last.time < next_.last.time + 1
-        if has_ended or former.first.kind is not Kind.ACQUIRES or next_.last.time - former.first.time <= CLOCKS_DIFFER_S:
+    if successor.first.kind is not Kind.ACQUIRES:
+        has_ended = (former.is_given_up or former.restart) and former.last.time < successor.last.time + 1
+        if has_ended or former.first.kind is not Kind.ACQUIRES or successor.last.time - former.first.time <= CLOCKS_DIFFER_S:
             return ""
-        after = f"{next_.name} holds Lease {former.lease} after {former.name} has acquired it"
-        return f"{after}, but {next_.last.log.path} does not say since when: add its earlier lines"
-    if not is_alone or former.is_given_up or former.first.pid != next_.first.pid:
+        after = f"{successor.name} holds Lease {former.lease} after {former.name} has acquired it"
+        return f"{after}, but {successor.last.log.path} does not say since when: add its earlier lines"
+    if not is_alone or former.is_given_up or former.first.pid != successor.first.pid:
         return ""
     # The last such line is near the end of a log, so the search starts there.
-    log = next_.first.log
+    log = successor.first.log
     last = next((entry for entry in reversed(log.entries) if entry.kind in (Kind.RENEWS, Kind.WORKS, *_ENDS)), None)
-    if last is None or last.time - next_.first.time <= CLOCKS_DIFFER_S:
+    if last is None or last.time - successor.first.time <= CLOCKS_DIFFER_S:
         return ""
     return f"{log.path}:{last.line} may be of either process that acquires Lease {former.lease} there: save each pod's log apart"

@@ -1,4 +1,9 @@
-"""Sorts the entries of Raft's logs by cluster, member and process."""
+"""Groups the log entries of Raft into clusters, their members, and the successive processes of each member.
+
+Raft's properties hold only within one cluster, so raft.py would report false violations if it compared the wrong lines. Logs
+make that hard: a file may mix several members, an excerpt may lack the cluster id, the same lines may be saved twice, and a
+restore from a backup restarts the terms under the same id. `clusters_in` sorts this out.
+"""
 
 from __future__ import annotations
 
@@ -35,11 +40,11 @@ class Process:
     @property
     def start(self) -> Entry | None:
         """The entry in which it has read its state from disk, unless the log begins later."""
-        return next((each for each in self.entries if each.kind is Kind.START), None)
+        return next((entry for entry in self.entries if entry.kind is Kind.START), None)
 
     @property
     def is_etcd(self) -> bool:
-        return all(each.kind not in (Kind.ENTERS, Kind.WINS) for each in self.entries)
+        return all(entry.kind not in (Kind.ENTERS, Kind.WINS) for entry in self.entries)
 
 
 @dataclass(slots=True)
@@ -52,18 +57,20 @@ class Cluster:
     members: dict[str, list[Process]] = field(default_factory=lambda: defaultdict(list))
 
     def name(self, member: str) -> str:
-        """A member in a sentence."""
+        """Return how messages refer to a member."""
         return self.members[member][0].name if member in self.members else f"member {member}"
 
     def entries(self) -> list[tuple[str, Entry]]:
-        """All entries with their members, in the order of time."""
-        found = [(member, entry) for member, processes in self.members.items() for each in processes for entry in each.entries]
-        return sorted(found, key=lambda each: each[1].time)
+        """Return all entries with their members, in the order of time."""
+        found = [
+            (member, entry) for member, processes in self.members.items() for process in processes for entry in process.entries
+        ]
+        return sorted(found, key=lambda pair: pair[1].time)
 
 
 def clusters_in(logs: Sequence[Log]) -> list[Cluster]:
-    """Terms begin again when a cluster is restored, so it is another one from then on, even with the same id."""
-    processes = sorted((each for log in logs for each in _processes(log)), key=lambda each: each.entries[0].time)
+    """Return the clusters in logs. A restored cluster counts as a new one even with the same id, since its terms restart."""
+    processes = sorted((process for log in logs for process in _processes(log)), key=lambda process: process.entries[0].time)
     _complete(processes)
     by_id: dict[str, list[Process]] = defaultdict(list)
     for process in _without_copies(processes):
@@ -83,7 +90,10 @@ def name_entries(logs: Sequence[Log], clusters: Sequence[Cluster]) -> dict[Entry
 
 
 def _processes(log: Log) -> Iterator[Process]:
-    """A file may have the logs of several members one after the other, or mixed."""
+    """Yield the processes in a log, which may have several members one after the other, or mixed.
+
+    Entries that precede a start or any member's id wait, and join the next process.
+    """
     current: dict[str, Process] = {}
     waiting: list[Entry] = []
     member = name = ""
@@ -92,8 +102,11 @@ def _processes(log: Log) -> Iterator[Process]:
         assert entry is not None
         if entry.kind in OF_LEASES or entry in temporary:
             continue
-        name = entry.other if entry.kind is Kind.NAME else name
-        member = "" if entry.kind is Kind.NAME else entry.member or member
+        if entry.kind is Kind.NAME:
+            name = entry.other
+            member = ""
+        else:
+            member = entry.member or member
         # A start logs the term that it has read as a change of role, before it says that it starts.
         is_start = following is not None and following.kind is Kind.START and following.member == member
         if not member or entry.kind is Kind.FORCED or (entry.kind is Kind.CLUSTER and _is_before_start(log.entries, index)):
@@ -109,34 +122,38 @@ def _processes(log: Log) -> Iterator[Process]:
 
 
 def _is_before_start(entries: Sequence[Entry], index: int) -> bool:
-    """etcd names its cluster both before it starts Raft, and once it has joined."""
+    """Whether a line with a cluster id belongs to a start that follows. etcd logs the id both then, and once it has joined."""
     entry = entries[index]
-    later = [each for each in entries[index + 1 : index + 5] if each.member == entry.member]
-    return any(each.kind is Kind.START for each in later[:2]) and later[0].time - entry.time < CLOCKS_DIFFER_S
+    later = [other for other in entries[index + 1 : index + 5] if other.member == entry.member]
+    return any(other.kind is Kind.START for other in later[:2]) and later[0].time - entry.time < CLOCKS_DIFFER_S
 
 
 def _complete(processes: Sequence[Process]) -> None:
     """Give each process a name and a cluster. A log that begins late has neither."""
     clusters: dict[str, str] = {}
-    names = {each.member: each.name for each in processes if each.name not in ("", "default")}
+    names = {process.member: process.name for process in processes if process.name not in ("", "default")}
     _assign_configurations([process for process in processes if not process.is_etcd])
     for process in processes:
-        named = (each.other for each in process.entries if each.kind in (Kind.CLUSTER, Kind.FORCED))
+        named = (entry.other for entry in process.entries if entry.kind in (Kind.CLUSTER, Kind.FORCED))
         process.cluster = next(named, process.cluster)
         if process.cluster:
             clusters.setdefault(process.member, process.cluster)
     # Members that name each other are in one cluster.
-    peers = [(each.member, entry.other) for each in processes for entry in each.entries if entry.kind in (Kind.VOTE, Kind.KNOWS)]
+    peers = [
+        (process.member, entry.other)
+        for process in processes
+        for entry in process.entries
+        if entry.kind in (Kind.VOTE, Kind.KNOWS)
+    ]
     members: dict[str, set[str]] = defaultdict(set)
     for process in processes:
         members[process.entries[0].log.name].add(process.member)
     for process in processes:
         if process.member not in clusters:
             group = _connected(process.member, peers)
-            clusters |= dict.fromkeys(
-                group - clusters.keys(),
-                min(clusters[each] for each in group if each in clusters) if group & clusters.keys() else min(group),
-            )
+            # Without any known cluster id, the lowest member id stands for the group.
+            known_ids = [clusters[member] for member in group if member in clusters]
+            clusters |= dict.fromkeys(group - clusters.keys(), min(known_ids or group))
         clusters[process.member] = process.cluster = process.cluster or clusters[process.member]
         log = process.entries[0].log
         process.name = names.get(process.member) or (process.member if len(members[log.name]) > 1 else log.name)
@@ -155,24 +172,24 @@ def _assign_configurations(processes: Sequence[Process]) -> None:
 def _connected(member: str, peers: Sequence[tuple[str, str]]) -> set[str]:
     group = {member}
     pairs = set(peers)
-    while more := {each for pair in pairs if group & set(pair) for each in pair} - group:
+    while more := {peer for pair in pairs if group & set(pair) for peer in pair} - group:
         group |= more
     return group
 
 
 def _without_copies(processes: Sequence[Process]) -> Iterator[Process]:
-    """The same lines may have been saved twice, as from kubectl and from the node."""
+    """Merge processes whose lines were saved twice, as from kubectl and from the node."""
     kept: dict[str, Process] = {}
     for process in processes:
         if earlier := kept.get(process.member):
-            known = {(each.kind, each.term, each.other): each for each in earlier.entries}
+            known = {(entry.kind, entry.term, entry.other): entry for entry in earlier.entries}
             copies = [
                 index
-                for index, each in enumerate(process.entries)
-                if each.term is not None
-                and (same := known.get((each.kind, each.term, each.other)))
-                and abs(same.time - each.time) < 1
-                if each.log is not same.log or each.time == same.time
+                for index, entry in enumerate(process.entries)
+                if entry.term is not None
+                and (original := known.get((entry.kind, entry.term, entry.other)))
+                and abs(original.time - entry.time) < 1
+                if entry.log is not original.log or entry.time == original.time
             ]
             if copies:
                 earlier.entries += process.entries[copies[-1] + 1 :]
@@ -182,11 +199,16 @@ def _without_copies(processes: Sequence[Process]) -> Iterator[Process]:
 
 
 def _between_restores(processes: Sequence[Process]) -> list[Cluster]:
-    """A restored member starts in term 1. So does one that has lost its disk, but then the others go on."""
+    """Start a new cluster at each restore from a backup.
+
+    A restored member starts in term 1. So does one that has lost its disk, but then the others keep their state.
+    """
     new_cluster = partial(Cluster, processes[0].cluster, processes[0].logger, processes[0].is_configured)
     clusters = [new_cluster()]
     for index, process in enumerate(processes):
-        had_terms = any((entry.term or 0) > 1 for each in clusters[-1].members.get(process.member, ()) for entry in each.entries)
+        had_terms = any(
+            (entry.term or 0) > 1 for earlier in clusters[-1].members.get(process.member, ()) for entry in earlier.entries
+        )
         if had_terms and _is_new(process) and not _others_go_on(process, clusters[-1], processes[index + 1 :]):
             clusters.append(new_cluster())
         clusters[-1].members[process.member].append(process)
@@ -198,14 +220,15 @@ def _is_new(process: Process) -> bool:
 
 
 def _others_go_on(process: Process, cluster: Cluster, later: Sequence[Process]) -> bool:
+    """Whether another member has kept its state while this process starts from scratch."""
     began = process.entries[0].time
     for member, processes in cluster.members.items():
-        next_ = next((each for each in later if each.member == member), None)
+        next_ = next((other for other in later if other.member == member), None)
         if next_ is not None and not _is_new(next_) and member != process.member:
             return True
         is_restored = next_ is not None and next_.entries[0].time < began + RESTORE_S
         if member != process.member and not is_restored and processes[-1].entries[-1].time > began:
             return True
-    # One that is told of a term from before has met such a member, whose log is missing.
-    highest = max(entry.term or 0 for each in cluster.members[process.member] for entry in each.entries)
-    return next((each.term or 0 for each in process.entries if (each.term or 0) > 1), 0) >= highest > 2
+    # If its first new term is as high as its old ones, it has met such a member, whose log is missing.
+    highest = max(entry.term or 0 for earlier in cluster.members[process.member] for entry in earlier.entries)
+    return next((entry.term or 0 for entry in process.entries if (entry.term or 0) > 1), 0) >= highest > 2

@@ -1,4 +1,12 @@
-"""The messages that say something about leaders, as etcd 3.4 to 3.7, hashicorp/raft and client-go word them."""
+"""The table of the log messages that kubeproof recognizes in etcd 3.4 to 3.7, hashicorp/raft and client-go.
+
+Each row of PATTERNS maps a wording, such as "8e9e05c5 became leader at term 5", to a `Kind`, and captures its values. The
+messages are about elections, Leases, crashes and damaged data. To support a new wording, add a row; the first row that matches
+wins.
+
+Nearly all lines of a log match nothing. So each row has a literal keyword, and `find_keywords` scans whole blocks for these
+before any line is parsed.
+"""
 
 from __future__ import annotations
 
@@ -47,9 +55,9 @@ class Kind(Enum):
 
 
 class Pattern(NamedTuple):
-    """Only lines with the `keyword` are decoded, and only then is the `expression` compiled.
+    """One wording of a message. Only lines with the `keyword` are decoded, and only then is the `expression` compiled.
 
-    `hint` is the predicate of a sentence about the process.
+    `hint` is a verb phrase for a sentence about the process, such as "syncs its disk slowly".
     """
 
     kind: Kind
@@ -59,7 +67,7 @@ class Pattern(NamedTuple):
 
 
 class Found(NamedTuple):
-    """A pattern with its groups, and the place `at` which it matches in a text."""
+    """A pattern that matches a text, with its groups, and the offset `at` which it matches."""
 
     pattern: Pattern
     groups: dict[str, str | None]
@@ -231,11 +239,11 @@ PATTERNS = (
     _pattern(Kind.SOME_TERM, " became ", " became leader at term"),
     _pattern(Kind.SOME_TERM, "raft.node: ", r"raft\.node: \w{1,16} (?:elected|changed) leader"),
 )
-_KEYWORDS = tuple({each.keyword: None for each in PATTERNS})
+_KEYWORDS = tuple({pattern.keyword: None for pattern in PATTERNS})
 # In JSON, journalctl prints a message with colour codes as an array of bytes, which hides its keywords.
-_ENCODED = (*[each.encode() for each in _KEYWORDS], b'"MESSAGE":[', b'"MESSAGE": [', b'"MESSAGE" : [')
+_ENCODED = (*[keyword.encode() for keyword in _KEYWORDS], b'"MESSAGE":[', b'"MESSAGE": [', b'"MESSAGE" : [')
 _DIGITS = b"0123456789abcdef"
-_WITHOUT_DIGITS = [(each.keyword.encode().translate(None, _DIGITS).decode(), each) for each in PATTERNS]
+_WITHOUT_DIGITS = [(pattern.keyword.encode().translate(None, _DIGITS).decode(), pattern) for pattern in PATTERNS]
 SHORT_TEXT = 2048
 """Without times and ids most shorter texts repeat, so the patterns that they may match are remembered."""
 _compile = cache(re.compile)
@@ -243,16 +251,18 @@ _compile = cache(re.compile)
 
 def find_keywords(block: bytes) -> set[int]:
     """Return where the lines begin that may match a pattern. Searching a block is much faster than looking at each line."""
-    begins = set()
+    line_starts = set()
     # Without times and ids most lines repeat, so little text remains to tell which keywords are absent.
     distinct = b"\n".join({*block.translate(None, _DIGITS).split(b"\n")})
-    for keyword in (each for each in _ENCODED if each.translate(None, _DIGITS) in distinct):
+    for keyword in _ENCODED:
+        if keyword.translate(None, _DIGITS) not in distinct:
+            continue
         at = block.find(keyword)
         while at >= 0:
-            begins.add(block.rfind(b"\n", 0, at) + 1)
+            line_starts.add(block.rfind(b"\n", 0, at) + 1)
             end = block.find(b"\n", at)
             at = block.find(keyword, end) if end >= 0 else end
-    return begins
+    return line_starts
 
 
 def has_keyword(text: str) -> bool:
@@ -263,7 +273,8 @@ def has_keyword(text: str) -> bool:
 def find_message(text: str) -> Found | None:
     """Return the first pattern that matches anywhere in a text."""
     is_short = len(text) < SHORT_TEXT
-    for pattern in _find_candidates(text.encode(errors="replace").translate(None, _DIGITS)) if is_short else PATTERNS:
+    candidates = _find_candidates(text.encode(errors="replace").translate(None, _DIGITS)) if is_short else PATTERNS
+    for pattern in candidates:
         if pattern.keyword in text and (found := _compile(pattern.expression).search(text)):
             return Found(pattern, found.groupdict(), text, found.start() or text.find(pattern.keyword))
     return None

@@ -1,4 +1,9 @@
-"""Names each log after its process, so that the logs of one process share a name, and those of two do not."""
+"""Derives a short name for the process behind each log, from the labels in its lines or from its path.
+
+The name appears in messages and on the timeline, and also decides which files belong together. So etcd.log and its rotated
+etcd.log.1 both become "etcd", while cp-1/etcd.log and cp-2/etcd.log become "cp-1/etcd" and "cp-2/etcd". A file with a
+meaningless name, such as 0.log in /var/log/pods, is named after its folder.
+"""
 
 from __future__ import annotations
 
@@ -24,10 +29,10 @@ def name_logs(logs: Sequence[Log]) -> None:
         file = _find_place(log)[-1]
         log.name = "/".join(filter(None, (log.origin.name, file))) if log.origin.file else log.origin.name or file
         by_name[log.name].append(log)
-    for same in by_name.values():
+    for namesakes in by_name.values():
         # An export may spread the lines of one pod over a folder for each hour.
-        if not (all(log.origin.name for log in same) and are_successive(same)):
-            _tell_apart([(log, _find_place(log, is_whole=True)) for log in same])
+        if not (all(log.origin.name for log in namesakes) and are_successive(namesakes)):
+            _tell_apart([(log, _find_place(log, is_whole=True)) for log in namesakes])
 
 
 def are_successive(logs: Sequence[Log]) -> bool:
@@ -59,13 +64,14 @@ def _find_place(log: Log, *, is_whole: bool = False) -> list[str]:
     return [*folders, *(parts or [*path.parent.parts, stem or path.name])]
 
 
-def _tell_apart(places: Sequence[tuple[Log, list[str]]]) -> None:
+def _tell_apart(paths: Sequence[tuple[Log, list[str]]]) -> None:
+    """Prefix the names of logs with the parts in which their paths differ, from the last part upwards."""
     by_part: dict[str, list[tuple[Log, list[str]]]] = defaultdict(list)
-    for log, place in places:
-        by_part[place[-1] if place else ""].append((log, place[:-1]))
-    for part, same in by_part.items():
+    for log, path in paths:
+        by_part[path[-1] if path else ""].append((log, path[:-1]))
+    for part, group in by_part.items():
         if len(by_part) > 1 and part:
-            for log, _ in same:
+            for log, _ in group:
                 log.name = f"{part}/{log.name}"
-        if part and len(same) > 1:
-            _tell_apart(same)
+        if part and len(group) > 1:
+            _tell_apart(group)

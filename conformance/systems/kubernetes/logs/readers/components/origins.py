@@ -1,4 +1,9 @@
-"""Finds the process that has written a line, in the labels and words that collectors put around it."""
+"""Finds out which process has written a log line, from the labels or the prefix that a collector has added.
+
+One file may interleave many processes, as the output of `kubectl logs --prefix`, journalctl or `grep -r` does, and the checks
+must keep them apart. headers.py passes the fields of a record to `read_labels`, and a text prefix to `read_words`. Lines with
+the same name and file in their `Origin` form one log.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ class Origin(NamedTuple):
     pid: str = ""
 
     def within(self, outer: Origin) -> Origin:
-        """Add what an envelope says."""
+        """Return this origin, completed with that of its envelope."""
         name = _join([*outer.name.split("/"), *self.name.split("/")]) if outer.name and self.name else outer.name or self.name
         return Origin(name, self.file or outer.file, self.pid or outer.pid)
 
@@ -46,7 +51,7 @@ def split_file(line: str) -> tuple[str, str]:
 
 
 def read_labels(fields: Fields) -> Origin:
-    """A pod names a process. Without one, a machine and a program do."""
+    """Return the origin in a record's fields: its pod and container, or without a pod its machine and program."""
     layout = find_layout(tuple(fields))
     if not any(layout[2:]):
         return Origin()
@@ -76,6 +81,6 @@ def _find_first(fields: Fields, paths: Iterable[str]) -> str:
 
 
 def _join(parts: Iterable[str]) -> str:
-    """A container or a node adds nothing to the name of a pod that has it."""
+    """Join the parts of a name with slashes. Omit one that another contains, such as a container's name within its pod's."""
     distinct = [*dict.fromkeys(filter(None, parts))]
     return "/".join(part for part in distinct if not any(f"-{part}-" in f"-{other}-" for other in distinct if other != part))

@@ -1,4 +1,7 @@
-"""The properties that ordinary logs can decide, and what their checks find."""
+"""The ids of the Raft properties that ordinary logs can decide, and the collector of the results.
+
+The checks in raft.py, leases.py and damage.py all report to one `Outcomes`. logs/ordinary.py then turns it into verdicts.
+"""
 
 from __future__ import annotations
 
@@ -17,9 +20,10 @@ SAME_HASH = "same_hash"
 
 @dataclass(slots=True)
 class Outcomes:
-    """`checked` are the properties that could have failed. `obstacles` say why one does not hold although none has.
+    """What the checks have found, by property id.
 
-    `doubts` say why one may be violated, which makes the whole verdict `unknown`.
+    `checked` has the properties that could have failed. `obstacles` say why a property cannot be reported as holding. `doubts`
+    say why one may be violated, which makes the whole verdict `unknown`.
     """
 
     checked: set[str] = field(default_factory=set)
