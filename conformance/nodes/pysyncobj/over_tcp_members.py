@@ -1,11 +1,12 @@
-"""Members of scratch.py that are connected by the package's own transport, over TCP on loopback.
+"""Replays a counterexample of PySyncObj over real TCP connections on loopback, with the library's own transport.
 
-There is a relay between each two members: the member that connects uses the relay's port instead of the other member's. The
-relay forwards the first message of a connection, by which the package identifies the member that connects, and holds all later
-ones until the schedule delivers them. When a connection breaks, the messages that the relay holds are lost. A delivery follows
-the package's loop, which polls the sockets and then ticks.
+This shows that a finding is no artifact of the in-memory transport that exploration and the default replay (scratch.py) use.
 
-Two times of the transport are changed: a silent connection never times out, and a broken one is reestablished at once.
+To control the order of messages, each pair of members is connected through a `Relay`, a small proxy. It forwards the first
+message of a connection, by which the connecting member identifies itself, and holds all later ones until the schedule delivers
+them. When a connection breaks, the held messages are lost. A delivery follows the library's loop: poll the sockets, then tick.
+
+Two settings of the transport are changed: an idle connection never times out, and a broken one is reestablished immediately.
 """
 
 from __future__ import annotations
@@ -31,8 +32,10 @@ from kubeproof.conformance.nodes.pysyncobj.scratch_members import Members, NotDe
 
 HOST = "127.0.0.1"
 TIMES = {"connectionTimeout": 3600.0, "connectionRetryTime": 0.0}
-WAIT_S, POLL_S = 10.0, 0.001
-"""`WAIT_S` limits the wait for a message or a connection, `POLL_S` each poll."""
+WAIT_S = 10.0
+"""The longest wait for a message or a connection."""
+POLL_S = 0.001
+"""The timeout of each poll."""
 READ_BYTES = 1 << 16
 LENGTH = struct.Struct("i")
 """The length that precedes each message (the package's tcp_connection.py)."""
@@ -62,8 +65,8 @@ class Line:
         return self.held() - self._told
 
     def tell(self) -> list[Any]:
-        """Report these messages."""
-        fresh = [_message(each) for each in list(self._held)[self._told :]]
+        """Return the held messages that have not been reported, and mark them as reported."""
+        fresh = [_message(framed) for framed in list(self._held)[self._told :]]
         self._told = len(self._held)
         return fresh
 
@@ -101,8 +104,8 @@ class Relay:
 
     def cut(self) -> None:
         """Break the connection."""
-        for each in self._sockets:
-            each.close()
+        for connection in self._sockets:
+            connection.close()
         self._sockets = []
         self.lines = None
         self._greeting = None
@@ -189,6 +192,7 @@ class ConnectedMembers(Members):
             raise NotDelivered(f"members are not connected after {WAIT_S:g} s")
 
     def _all_are_connected(self) -> bool:
+        """Let the relays accept new connections, and return whether all members are connected."""
         for relay in self._relays.values():
             relay.connect()
         return all(

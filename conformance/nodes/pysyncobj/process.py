@@ -1,7 +1,8 @@
-"""One object of the package. A local state is loaded into it, and read back from it.
+"""Controls one `SyncObj` of the Raft library PySyncObj: fires its timers, delivers messages, and saves and loads its state.
 
-The package's code is not changed. The object gets a transport through the package's own interface, its clock stands still, and
-it does not tick by itself. Its private fields are accessed by their mangled names.
+The explorer has to return to earlier states, which the library does not support. So `read` and `load` copy its private
+attributes, by their mangled names, to and from the hashable `Local`. The library's code is not changed. The object gets an
+in-memory transport through the library's own interface, its clock is frozen, and it does not tick by itself.
 """
 
 from __future__ import annotations
@@ -12,8 +13,9 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, NamedTuple
 
-NOW, NEVER = 1000.0, 1e9
-"""The clock always shows NOW, in seconds."""
+NOW = 1000.0
+"""The time of the frozen clock, in seconds."""
+NEVER = 1e9
 FOLLOWER, CANDIDATE, LEADER = range(3)
 """The numbers of the package (_RAFT_STATE)."""
 FIRST_INDEX = 1
@@ -64,8 +66,8 @@ class Process:
         **conf: object,
     ) -> None:
         module.monotonicTime = lambda: NOW  # type: ignore[attr-defined]
-        self.nodes = nodes or [module.Node(f"n{each}") for each in range(1, settings.members + 1)]
-        self._numbers = {node: each for each, node in enumerate(self.nodes, 1)}
+        self.nodes = nodes or [module.Node(f"n{member}") for member in range(1, settings.members + 1)]
+        self._numbers = {node: member for member, node in enumerate(self.nodes, 1)}
         self._others = [node for node in self.nodes if self._numbers[node] != number]
         self.posted: list[tuple[int, Mapping[str, Any]]] = []
         configuration = module.SyncObjConf(
@@ -114,7 +116,7 @@ class Process:
 
     def load(self, local: Local) -> None:
         """Load a local state."""
-        leads = local.role == LEADER
+        is_leader = local.role == LEADER
         self._set(
             raftState=local.role,
             raftCurrentTerm=local.term,
@@ -124,8 +126,8 @@ class Process:
             raftCommitIndex=local.commit,
             raftLastApplied=local.applied,
             leaderCommitIndex=local.commit,
-            raftNextIndex=dict(zip(self._others, local.next_index, strict=True)) if leads else {},
-            raftMatchIndex=dict(zip(self._others, local.match_index, strict=True)) if leads else {},
+            raftNextIndex=dict(zip(self._others, local.next_index, strict=True)) if is_leader else {},
+            raftMatchIndex=dict(zip(self._others, local.match_index, strict=True)) if is_leader else {},
             lastResponseTime=dict.fromkeys(self._others, NOW),
             raftElectionDeadline=NEVER,
             newAppendEntriesTime=NEVER,
@@ -154,7 +156,8 @@ class Process:
             self._get("raftCommitIndex"),
             self._get("raftLastApplied"),
             stored_commit,
-            *((self._indices("raftNextIndex"), self._indices("raftMatchIndex")) if role == LEADER else ()),
+            self._indices("raftNextIndex") if role == LEADER else (),
+            self._indices("raftMatchIndex") if role == LEADER else (),
         )
 
     def _indices(self, name: str) -> tuple[int, ...]:

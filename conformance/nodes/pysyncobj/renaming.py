@@ -1,4 +1,9 @@
-"""Converts local states and messages of PySyncObj to other node numbers."""
+"""Permutes the node numbers in the states and messages of PySyncObj, for symmetry reduction.
+
+Two states of a cluster that differ only in which node is which behave alike, so the explorer needs to visit only one. To
+recognise them, it renames the nodes: node i becomes `numbers[i - 1]`. Numbers occur in votes, leaders, the order of a leader's
+indices, and the commands in the log.
+"""
 
 from __future__ import annotations
 

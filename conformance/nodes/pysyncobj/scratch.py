@@ -1,8 +1,11 @@
-"""Replays paths from scratch: in a fresh Python process, by members into which no state is loaded.
+"""Confirms that paths found by exploring PySyncObj are real, by replaying them from scratch in a fresh Python process.
 
-Each member is one object of the package. It starts from a file journal of its own, also after a restart, and receives the
-messages that the other members have sent in the replay. After each step, its state, disk, promises and messages must be the
-same as in the exploration. Otherwise the explored behaviour is not that of the package.
+Exploration loads states into the library's private attributes, which might produce behaviour that the library never has. In the
+replay nothing is loaded. Each member is one object that starts from its own file journal, also after a restart, and receives
+the messages that the others have really sent. After each step its state, disk, messages and violated properties must equal
+those of the exploration.
+
+This module sends the schedules to the process (scratch_process.py), and compares the results.
 """
 
 from __future__ import annotations
@@ -43,20 +46,20 @@ class Told(NamedTuple):
 
 def retake(node: Node, settings: Settings, ways: Sequence[Way], *, over_tcp: bool = False) -> None:
     """Replay paths. InvalidInput names the first step with a different result. For `over_tcp` see over_tcp_members.py."""
-    expected = [list(_local_steps(way)) for way in ways]
-    told = _told(node.name, settings, [[asked for _, asked, _ in steps] for steps in expected], over_tcp)
-    for steps, answers in zip(expected, told, strict=True):
+    expected = [list(_local_steps(path)) for path in ways]
+    replays = _told(node.name, settings, [[scheduled for _, scheduled, _ in steps] for steps in expected], over_tcp)
+    for steps, results in zip(expected, replays, strict=True):
         members = {number: Member(number, node.initial(number)) for number in range(1, settings.members + 1)}
-        for (position, asked, step), answer in zip(steps, answers, strict=True):
-            if difference := _difference(node, members, asked, step, answer):
-                where = f"step {position}: member {asked.number}: {difference}"
+        for (position, scheduled, step), result in zip(steps, results, strict=True):
+            if difference := _difference(node, members, scheduled, step, result):
+                where = f"step {position}: member {scheduled.number}: {difference}"
                 raise InvalidInput(node.name, None, f"diverges in a replay from scratch: {where}")
 
 
-def _local_steps(way: Way) -> Iterator[tuple[int, Asked, Step]]:
+def _local_steps(path: Way) -> Iterator[tuple[int, Asked, Step]]:
     """Yield the local steps, except those of members that have panicked before."""
     dead = set()
-    for position, (action, _) in enumerate(way, 1):
+    for position, (action, _) in enumerate(path, 1):
         for component, cause, step in action.taken:
             if component in dead:
                 continue
@@ -89,23 +92,23 @@ def _told(name: str, settings: Settings, schedules: list[list[Asked]], over_tcp:
     except subprocess.CalledProcessError as error:
         last = (error.stderr.decode(errors="replace").strip().splitlines() or ["nothing"])[-1]
         raise InvalidInput(name, None, f"cannot replay a path from scratch: {last}") from error
-    told: list[list[Told]] = pickle.loads(process.stdout)
-    return told
+    results: list[list[Told]] = pickle.loads(process.stdout)
+    return results
 
 
-def _difference(node: Node, members: dict[int, Member], asked: Asked, step: Step, told: Told) -> str | None:
+def _difference(node: Node, members: dict[int, Member], scheduled: Asked, step: Step, replayed: Told) -> str | None:
     """Describe the first difference from the explored step, and update the member."""
-    if told.panic is not None or isinstance(step.state, Panicked):
-        return _first({"panic": getattr(step.state, "reason", None)}, {"panic": told.panic})
-    if told.answer is None:
+    if replayed.panic is not None or isinstance(step.state, Panicked):
+        return _first({"panic": getattr(step.state, "reason", None)}, {"panic": replayed.panic})
+    if replayed.answer is None:
         return None
     assert isinstance(step.state, Member)
-    was = members[asked.number]
-    event = asked.cause.name if isinstance(asked.cause, Event) else RECEIVE
-    seen = node.observe(was.number, was.state)
-    reached = node.observe(was.number, told.answer.state)
-    members[asked.number] = after(was, seen, reached, told.answer, event)
-    return _first(_fields(step.state, _sends(step)), _fields(members[asked.number], told.answer.sends))
+    member = members[scheduled.number]
+    event = scheduled.cause.name if isinstance(scheduled.cause, Event) else RECEIVE
+    before = node.observe(member.number, member.state)
+    reached = node.observe(member.number, replayed.answer.state)
+    members[scheduled.number] = after(member, before, reached, replayed.answer, event)
+    return _first(_fields(step.state, _sends(step)), _fields(members[scheduled.number], replayed.answer.sends))
 
 
 def _sends(step: Step) -> tuple[Sent, ...]:

@@ -1,4 +1,9 @@
-"""Members that run a schedule from scratch (scratch.py). Each is one object of the package, into which no state is loaded."""
+"""A cluster of live PySyncObj objects that follows a given schedule of events, to confirm a path that the explorer has found.
+
+Unlike in exploration, no state is ever loaded into a member: it keeps running from step to step, and has a real journal file.
+Messages are passed in memory, and only if their sender has really sent them. scratch.py compares the results with the explored
+ones, and over_tcp_members.py replaces the transport by real sockets.
+"""
 
 from __future__ import annotations
 
@@ -37,9 +42,9 @@ class Members:
         for process in self._processes.values():
             process.destroy()
 
-    def take(self, asked: Asked) -> Told:
+    def take(self, scheduled: Asked) -> Told:
         """Run the next step of the schedule."""
-        number, cause, receivers = asked
+        number, cause, receivers = scheduled
         between: list[Observed] = []
         try:
             if isinstance(cause, Delivered):

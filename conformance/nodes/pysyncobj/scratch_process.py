@@ -1,4 +1,7 @@
-"""The fresh process of scratch.py: reads schedules from standard input, and writes their results to standard output."""
+"""The child process in which scratch.py replays paths of PySyncObj, so that nothing left over from exploration can affect them.
+
+It reads pickled schedules from standard input, runs each on a new cluster, and writes the pickled results to standard output.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ def told(settings: Settings, schedule: list[Asked], *, over_tcp: bool) -> list[T
     """Run a schedule with members that have just started."""
     kind = ConnectedMembers if over_tcp else Members
     with tempfile.TemporaryDirectory() as folder, kind(settings, Path(folder)) as members:
-        return [members.take(asked) for asked in schedule]
+        return [members.take(scheduled) for scheduled in schedule]
 
 
 if __name__ == "__main__":

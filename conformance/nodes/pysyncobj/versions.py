@@ -1,4 +1,7 @@
-"""The released versions of PySyncObj, installed side by side (installed.py)."""
+"""The releases of the Raft library PySyncObj that kubeproof can explore, pinned by their digests.
+
+They are installed side by side (../installed.py), so that the same scenario can be run on the versions before and after a fix.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Install raftos and its dependencies: `python -m kubeproof.conformance.nodes.raftos`."""
+"""Installs the pinned release of the Raft library raftos into kubeproof's cache, so that it can be explored.
+
+Usage: `python -m kubeproof.conformance.nodes.raftos`.
+"""
 
 from __future__ import annotations
 

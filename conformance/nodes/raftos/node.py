@@ -1,4 +1,6 @@
-"""A node of raftos for the explorer: its own code takes every step.
+"""Adapts the Raft library raftos to the explorer's `Node` interface. The library's own code takes every step.
+
+Each step creates a node (process.py), loads a saved state into it, lets one thing happen, and reads the new state back.
 
 Its messages are datagrams. A step is a call of a handler or the expiry of a timer, with the coroutines that it starts. An
 exception that the package does not catch is a panic here. asyncio would log it, and leave the node with half of the step taken.
@@ -85,14 +87,14 @@ class Raftos:
         """Replay paths from scratch: see scratch.py."""
         scratch.retake(self._members, ways)
 
-    def _answer(self, number: int, before: Local, happens: Callable[[Process], None], *, restarts: bool = False) -> Answer:
+    def _answer(self, number: int, before: Local, effect: Callable[[Process], None], *, restarts: bool = False) -> Answer:
         surroundings = Surroundings()
         process = Process(number, self._members, surroundings)
         process.load(before)
         try:
             if restarts:
                 process = Process(number, self._members, surroundings)
-            happens(process)
+            effect(process)
         except Exception as error:
             raise Panic(scratch.last_words(error)) from error
         return Answer(process.read(), process.sent())

@@ -1,8 +1,9 @@
-"""One node of the package, created for each step. A local state is loaded into it, and read back from it.
+"""Runs one node of the Raft library raftos deterministically, and saves and loads its state for the explorer.
 
-The package's code is not changed, but its environment is replaced. Files are in memory. Coroutines run to their end after the
-handler that started them. The messages in the package's network queue are those that the step sends. Timers expire only as
-events. The package was written for the asyncio of 2017, and this environment behaves like that version where it matters.
+The library's code is not changed, but its environment is replaced by the fakes in this module. Files are in memory. Coroutines
+run to completion after the handler that started them. The contents of the library's network queue are the messages that a step
+sends. Timers expire only as explicit events. raftos was written for the asyncio of 2017, and the fakes behave like that version
+where it matters.
 """
 
 from __future__ import annotations
@@ -18,7 +19,9 @@ from typing import Any, NamedTuple
 from kubeproof.conformance.nodes.node import CAMPAIGN, HEARTBEAT, PROPOSE, Event, Sent
 from kubeproof.conformance.nodes.raftos.release import package
 
-FOLLOWER, CANDIDATE, LEADER = "Follower", "Candidate", "Leader"
+FOLLOWER = "Follower"
+CANDIDATE = "Candidate"
+LEADER = "Leader"
 """The names of the package's classes (state.py)."""
 HOST = "node"
 """Nodes have the address (HOST, number)."""
@@ -77,17 +80,17 @@ class Process:
             value = chr(ord("a") + self._number - 1)
             self._run(lambda: self._loop.create_task(role.execute_command({KEY: value})))
         else:
-            gives_up = "step_down_timer" if self.read().role == LEADER else "election_timer"
-            timers = {CAMPAIGN: "election_timer", HEARTBEAT: "heartbeat_timer", STEP_DOWN: gives_up}
+            step_down_timer = "step_down_timer" if self.read().role == LEADER else "election_timer"
+            timers = {CAMPAIGN: "election_timer", HEARTBEAT: "heartbeat_timer", STEP_DOWN: step_down_timer}
             self._run(getattr(role, timers[event.name])._run)
 
     def receive(self, sender: int, message: Hashable) -> None:
         """Deliver a datagram."""
         self._run(lambda: self._node.request_handler({**thawed(message), "sender": (HOST, sender)}))
 
-    def _run(self, happens: Callable[[], object]) -> None:
+    def _run(self, effect: Callable[[], object]) -> None:
         try:
-            happens()
+            effect()
             self._loop.run()
         finally:
             self._loop.forget()
@@ -95,7 +98,7 @@ class Process:
     def sent(self) -> tuple[Sent, ...]:
         """Return the messages sent since the last call, sorted by receiver: the package sends them in the order of a set."""
         requests = [(request["destination"][1], request["data"]) for request in self._node.requests.taken()]
-        return tuple([_sent(to, message) for to, message in sorted(requests, key=lambda each: each[0])])
+        return tuple([_sent(to, message) for to, message in sorted(requests, key=lambda addressed: addressed[0])])
 
     # ---- local states
 
@@ -105,7 +108,8 @@ class Process:
         state.storage.update({"term": local.term, "voted_for": _id(local.voted_for) if local.voted_for else None})
         for term, value in local.log:
             state.log.write(term, {KEY: value})
-        state.log.commit_index, state.log.last_applied = local.commit, local.applied
+        state.log.commit_index = local.commit
+        state.log.last_applied = local.applied
         state.state = role = getattr(self._classes, local.role)(state)
         if local.role == CANDIDATE:
             role.vote_count = local.votes
@@ -113,8 +117,10 @@ class Process:
             ids = [_id(other) for other in self._others]
             state.log.next_index = dict(zip(ids, local.next_index, strict=True))
             state.log.match_index = dict(zip(ids, local.match_index, strict=True))
-        for timer in ("heartbeat_timer", "step_down_timer") if local.role == LEADER else ("election_timer",):
-            getattr(role, timer).start()
+            role.heartbeat_timer.start()
+            role.step_down_timer.start()
+        else:
+            role.election_timer.start()
 
     def read(self) -> Local:
         """Read the local state."""
@@ -134,8 +140,8 @@ class Process:
             *indices,
         )
 
-    def _indices(self, of: Mapping[str, int]) -> tuple[int, ...]:
-        return tuple([of[_id(other)] for other in self._others])
+    def _indices(self, by_id: Mapping[str, int]) -> tuple[int, ...]:
+        return tuple([by_id[_id(other)] for other in self._others])
 
 
 # ---- environment
@@ -261,8 +267,8 @@ def _values(entries: list[dict[str, Any]]) -> tuple[tuple[int, str], ...]:
 
 def frozen(message: Mapping[str, Any]) -> tuple[tuple[str, Hashable], ...]:
     """Convert a message to a hashable value. The numbers of requests are replaced by 0, also in responses."""
-    as_ours: dict[str, Callable[[Any], Hashable]] = {"entries": _values, "request_id": lambda _: 0}
-    return tuple([(name, as_ours[name](value) if name in as_ours else value) for name, value in sorted(message.items())])
+    converters: dict[str, Callable[[Any], Hashable]] = {"entries": _values, "request_id": lambda _: 0}
+    return tuple([(name, converters[name](value) if name in converters else value) for name, value in sorted(message.items())])
 
 
 def thawed(message: Any) -> dict[str, Any]:

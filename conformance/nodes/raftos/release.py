@@ -1,4 +1,8 @@
-"""The explored release of raftos: the last one, of 2017."""
+"""Pins the release of the Raft library raftos that kubeproof explores, which is its last one, of 2017.
+
+It is no dependency of kubeproof. `kubeproof adapters` installs it into a cache folder (../installed.py), from which it is
+imported.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,8 @@
-"""Replays paths from scratch: in a fresh Python process, by nodes into which no state is loaded.
+"""Confirms that paths found by exploring raftos are real, by replaying them from scratch in a fresh Python process.
 
-Each node starts once, and again at each restart, from the files that it has written itself. It receives the messages that the
-other nodes have sent in the replay. After each step, its state and messages must be the same as in the exploration. Otherwise
-the explored behaviour is not that of the package.
+Exploration loads a saved state into a new node for every step, which might produce behaviour that the library never has. In the
+replay nothing is loaded. Each node starts once, and again at each restart from the files that it has written itself. After each
+step, its state and the messages that it sends must equal those of the exploration.
 """
 
 from __future__ import annotations
@@ -30,16 +30,16 @@ def retake(members: int, ways: Sequence[Way]) -> None:
                 raise InvalidInput(RELEASE.name, None, f"diverges in a replay from scratch: {difference}")
 
 
-def first_difference(members: int, way: Way) -> str | None:
-    """Describe the first step with a different result; None if there is none."""
+def first_difference(members: int, path: Way) -> str | None:
+    """Describe the first step with a different result. Return None if there is none."""
     cluster = _Cluster(members)
-    for position, (action, _) in enumerate(way, 1):
+    for position, (action, _) in enumerate(path, 1):
         for component, cause, step in action.taken:
             expected = step.state.state if isinstance(step.state, Member) else step.state
-            sends = tuple([each.body.message for each in step.sends if isinstance(each.body, Delivered)])
-            seen = cluster.take(component + 1, cause)
-            if seen != (expected, sends):
-                return f"step {position}: was {(expected, sends)}, now {seen}"
+            sends = tuple([message.body.message for message in step.sends if isinstance(message.body, Delivered)])
+            got = cluster.take(component + 1, cause)
+            if got != (expected, sends):
+                return f"step {position}: was {(expected, sends)}, now {got}"
     return None
 
 

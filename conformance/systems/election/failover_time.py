@@ -1,4 +1,7 @@
-"""How long there is no leader after a failure, whether there may be two, and which outage of the API server a leader survives.
+"""The formulas behind `kubeproof failover-time`, which evaluates the settings of client-go's leader election.
+
+From the lease duration, renew deadline and retry period they give how long there is no leader after each kind of failure, for
+how long there may be two, and the longest outage of the API server that a leader survives.
 
 The times follow from client-go's tools/leaderelection. A leader sleeps for a retry period after each renewal, and then attempts
 the next one every retry period until the renew deadline. A candidate sleeps for 1 to 2.2 retry periods between its attempts, and
@@ -43,7 +46,7 @@ class Span(NamedTuple):
 
 
 class Failure(NamedTuple):
-    """The time without a leader, and for how long there may be two; None if that cannot be."""
+    """A kind of failure. `alone` is the time without a leader, and `together` the longest time with two, or None if never."""
 
     name: str
     alone: Span
@@ -51,7 +54,7 @@ class Failure(NamedTuple):
 
 
 def failures(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Iterator[Failure]:
-    """Each kind of failure. Clocks differ by the ratio of the fastest to the slowest.
+    """Yield the times for each kind of failure. `clock_ratio` is the rate of the fastest clock over that of the slowest.
 
     A slow API server responds within the timeout of the control plane's clients, half of a renew deadline, and then not at all.
     """
@@ -66,15 +69,15 @@ def failures(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Iterator[F
     yield _failure("slow API server", Span(stopped.first, stopped.last + delay), taken, clock_ratio)
 
 
-def _failure(name: str, ends: Span, begins: Span, ratio: Fraction) -> Failure:
-    """The work of one leader ends, and that of the next starts, each as late or early as clocks permit."""
-    overlap = ends.last * ratio - begins.first
-    alone = Span(max(begins.first - ends.last * ratio, ZERO), begins.last * ratio - ends.first)
-    return Failure(name, alone, overlap if overlap >= 0 else None)
+def _failure(name: str, ends: Span, starts: Span, ratio: Fraction) -> Failure:
+    """Return the gap and overlap between one leader's end and the next one's start, under the worst drift of clocks."""
+    overlap = ends.last * ratio - starts.first
+    leaderless = Span(max(starts.first - ends.last * ratio, ZERO), starts.last * ratio - ends.first)
+    return Failure(name, leaderless, overlap if overlap >= 0 else None)
 
 
 def takeover(options: Timing) -> Span:
-    """The time from the last renewal to the start of another leader.
+    """Return the time from the last renewal to the start of another leader.
 
     At worst a candidate sleeps twice: until it observes that renewal, and from an attempt just before the expiry to the next.
     """
@@ -87,13 +90,13 @@ def takeover(options: Timing) -> Span:
 
 
 def cut_off(options: Timing) -> Span:
-    """The time from the last renewal to the end of the work of a leader that does not reach the API server any more."""
+    """Return the time from the last renewal until a leader that cannot reach the API server stops its work."""
     steps_down = options.retry_period + options.renew_deadline
     return Span(steps_down, steps_down + (options.renew_deadline if options.release_on_cancel else 0))
 
 
 def outage_survived(options: Timing, clock_ratio: Fraction = Fraction(1)) -> Fraction:
-    """The leader survives every shorter outage in which its requests fail immediately.
+    """Return the length below which the leader survives every outage in which its requests fail immediately.
 
     The worst outage starts with a renewal. It must end before the last attempt that precedes both the renew deadline and the
     earliest takeover.
@@ -108,5 +111,5 @@ def _longest_sleep(options: Timing) -> Fraction:
 
 
 def _periods_before(end: Fraction, period: Fraction) -> int:
-    """How many whole periods end before this time."""
+    """Count the whole periods that end before this time."""
     return ceil(Fraction(end) / period) - 1
