@@ -1,4 +1,11 @@
-"""What a pod gives a process on Linux: files of its own at fixed paths, a host name, and a network with only loopback."""
+"""Runs a process in an imitation of a pod: with private files at fixed paths, a host name, and a loopback-only network.
+
+An unmodified operator may expect its service account under /var/run/secrets, and listen on fixed ports. With a `Pod` for each
+replica, it finds those files, parallel tests do not collide, and its connections cannot leave the test. The Linux namespaces
+behind a pod are created by a helper process (namespaces.py), whose client is `Runtime`.
+
+`Host` has the same interface without isolation, for systems that have no namespaces.
+"""
 
 from __future__ import annotations
 
@@ -21,8 +28,11 @@ from kubeproof.conformance.operators.harness import namespaces
 from kubeproof.conformance.operators.harness.surroundings import Address
 from kubeproof.conformance.record.interruption import uninterrupted
 
-SIOCSIFFLAGS, SIOCSIFADDR, SIOCSIFNETMASK, IFF_UP = 0x8914, 0x8916, 0x891C, 1
-"""Requests of netdevice(7)."""
+# From netdevice(7).
+SIOCSIFFLAGS = 0x8914
+SIOCSIFADDR = 0x8916
+SIOCSIFNETMASK = 0x891C
+IFF_UP = 1
 LISTEN = "0A"
 """The state of a socket in /proc/net/tcp."""
 
@@ -141,8 +151,9 @@ class Host:
         found = set()
         for pid in pids:
             with suppress(psutil.Error):
-                sockets = psutil.Process(pid).net_connections("tcp")
-                found |= {(each.laddr[0], each.laddr[1]) for each in sockets if each.status == psutil.CONN_LISTEN and each.laddr}
+                for connection in psutil.Process(pid).net_connections("tcp"):
+                    if connection.status == psutil.CONN_LISTEN and connection.laddr:
+                        found.add((connection.laddr[0], connection.laddr[1]))
         return found
 
     def close(self) -> None:

@@ -1,4 +1,9 @@
-"""Names the operator's writes, and tells at which of them a fault of the test happens."""
+"""Gives each write of the operator a name that is stable across runs, so that a fault can target it.
+
+Such a name is a `Point`: step, verb, resource, object and ordinal, as in "the second creation of a pod `web-*` in step 1".
+Generated suffixes, template hashes and timestamps in the object's name are replaced by `*`. During a test, service.py asks
+`Points` before each write whether one of the test's faults is due there.
+"""
 
 from __future__ import annotations
 
@@ -11,8 +16,9 @@ from kubeproof.conformance.operators.harness.server import key_of
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
 from kubeproof.impl.apiserver.strategy import Object
 
-PREFIX_MAX, SUFFIX = 58, 5
-"""The characters of a generated name (apiserver, pkg/storage/names/generate.go)."""
+PREFIX_MAX = 58
+SUFFIX = 5
+"""The lengths of the two parts of a generated name (apiserver, pkg/storage/names/generate.go)."""
 TIME = re.compile(r"\d{8}[-t]?\d{2,}|(?<=-)\d{8}(?=$|-\*$)")
 """A time in a name, in seconds or minutes since 1970, or like 20300131-1200."""
 TEMPLATE_HASHES = ("pod-template-hash", "controller-revision-hash", "controller.kubernetes.io/hash")
@@ -20,7 +26,7 @@ TEMPLATE_HASHES = ("pod-template-hash", "controller-revision-hash", "controller.
 
 
 class Numbers:
-    """Counts what has happened at points, by the names of their objects and regardless of them."""
+    """Assigns the ordinals of points. It counts them for each object's name, and also across all names."""
 
     def __init__(self) -> None:
         self._counts = Counter[Point]()
@@ -39,7 +45,7 @@ class Numbers:
 
 
 class Points:
-    """Counts the writes that have happened, and knows which faults have."""
+    """Names the writes of one test, and tracks which of its faults have been triggered."""
 
     def __init__(self, faults: Sequence[Fault]) -> None:
         self._faults = faults
@@ -50,14 +56,14 @@ class Points:
         """The kind of each resource that the operator has read or tried to write."""
 
     def next(self, step: int, verb: str, subresource: str, write: Write) -> Point:
-        """The point of a write that is about to happen."""
+        """Return the point of a write that is about to happen."""
         resource = key_of(write).resource
         self.kinds[resource] = write.value.get("kind", resource)
         name = name_of(write.value["metadata"])
         return self._numbers.assign(Point(step, verb, "/".join(filter(None, (resource, subresource))), name, 0))
 
     def fault_at(self, point: Point) -> int | None:
-        """The index of the first fault at a write that has not happened yet."""
+        """Return the index of the first pending fault at this write, if any."""
         return self.find(AT_WRITES, self._numbers.list_names(point))
 
     def find(self, kinds: Container[FaultKind], names: Container[Point | None]) -> int | None:

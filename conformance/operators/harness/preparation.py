@@ -1,4 +1,9 @@
-"""Applies the setup once, for all tests."""
+"""Builds the initial cluster of an operator campaign once, so that each test can start from a snapshot.
+
+It applies the plan's setup (such as CRDs, roles and webhook configurations) to a new reference cluster, and lets that converge.
+It also creates the TLS certificate and the service account token that the tests share. A manifest that the API server rejects
+is reported here, before any test runs.
+"""
 
 from __future__ import annotations
 

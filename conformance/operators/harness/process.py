@@ -1,4 +1,10 @@
-"""The operator's command with all processes that it starts: their output, their ports, and their end."""
+"""Starts the operator's command, and manages it together with all its descendants.
+
+The command may be a wrapper such as `go run` or a shell script, so the real operator can be a grandchild or a daemon. A crash
+or a pause must hit all of them, and none may outlive the test. `ProcessTree` finds them by session, by parent, and by a marker
+in their environment. It also collects their output and processor time. `Guard` starts the watchdog (guard.py) that kills them
+if the harness itself dies.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +53,7 @@ class Guard:
         )
 
     def tell(self, pid: int) -> None:
-        """Name a process of the operator, or by its negative id one that has ended."""
+        """Register a process of the operator with the watchdog, or unregister it by its negative id."""
         assert self._process.stdin
         with suppress(OSError):
             self._process.stdin.write(b"%d\n" % pid)
@@ -92,7 +98,7 @@ class ProcessTree:
 
     @property
     def exit_code(self) -> int | None:
-        """That of the command, negative for a signal; None while it runs."""
+        """The command's exit code, negative for a signal; None while it runs."""
         return self._process.poll()
 
     def find_children(self) -> bool:
@@ -100,9 +106,9 @@ class ProcessTree:
         if self._output.closed:
             return False
         # A process gets its id a moment before it is listed, so each id is looked for three times.
-        self._newest_pids.append(newest := newest_pid())
-        recent = range(self._newest_pids[0] + 1, newest + 1)
-        if newest and len(self._newest_pids) == 4 and 0 <= newest - self._newest_pids[0] <= PROBED_MAX:
+        self._newest_pids.append(latest := newest_pid())
+        recent = range(self._newest_pids[0] + 1, latest + 1)
+        if latest and len(self._newest_pids) == 4 and 0 <= latest - self._newest_pids[0] <= PROBED_MAX:
             if not recent:
                 return False
             present = processes_among([*recent, *self.pids]) | self._others
@@ -120,11 +126,11 @@ class ProcessTree:
         return len(self.pids) > count
 
     def listeners(self) -> set[tuple[str, int]]:
-        """The addresses and TCP ports on which the processes listen."""
+        """Return the addresses and TCP ports on which the processes listen."""
         return self.host.find_listeners(self.pids)
 
     def processor_s(self) -> float:
-        """The processor time that they have used."""
+        """Return the processor time that the processes have used."""
         seconds = 0.0
         for pid in self.pids:
             with suppress(psutil.Error):
@@ -132,7 +138,7 @@ class ProcessTree:
         return seconds
 
     def last_output(self) -> str:
-        """The last error in the output, or else its last line."""
+        """Return the last error in the output, or else its last line."""
         self._read()
         return find_last_error(self._crash or [*self._last, *filter(None, [self._partial.decode(errors="replace").strip()])])
 
@@ -145,7 +151,7 @@ class ProcessTree:
                 os.kill(pid, number)
 
     def kill(self) -> None:
-        """End all processes at once, without a chance to clean up, and wait until they are gone."""
+        """Kill all processes immediately, without a chance to clean up, and wait until they have exited."""
         if self._output.closed:
             return
         self.signal(signal.SIGSTOP)  # else a wrapper could react to the death of its child
@@ -166,7 +172,7 @@ class ProcessTree:
         self._output.close()
 
     def _is_descendant(self, pid: int) -> bool:
-        """A daemon leaves its session and its parent, but keeps its environment."""
+        """Whether a process descends from the command. A daemon leaves its session and its parent, but keeps its environment."""
         try:
             if os.getsid(pid) in self.pids | {self._process.pid}:
                 return True
@@ -199,7 +205,7 @@ class ProcessTree:
 
 
 def _is_alive(pid: int) -> bool:
-    """A zombie has closed its ports once it has no other threads."""
+    """Whether a process may still hold ports. A zombie has closed them once it has no other threads."""
     try:
         process = psutil.Process(pid)
         return process.status() != psutil.STATUS_ZOMBIE or process.num_threads() > 1

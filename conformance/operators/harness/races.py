@@ -1,6 +1,10 @@
-"""The faults that race with a reconcile: a read fails, the user or another party acts within it, or events come in one batch.
+"""Lists and prioritizes the faults that race with a running reconcile of the operator.
 
-An operator may make thousands of requests, so these faults have a priority, by which a campaign samples them.
+Before any of its requests, a read can fail (`fail-read`), the user can take the next step (`next-step`), or another client can
+update the object (`touch`). Delayed watch events can also arrive in one batch.
+
+An operator may make thousands of requests, so a campaign (learning.py) tests only the first of these faults. A request between
+the same two neighbours probably comes from the same line of code, so new contexts are sorted before repeated ones.
 """
 
 from __future__ import annotations
@@ -34,18 +38,22 @@ def list_races(operator: Operator, records: Sequence[Record], singles: Sequence[
     for fault, context, is_minor in (*_at_requests(operator, records), *_in_batches(records[0], singles)):
         in_step[fault.kind, context, fault.step] += 1
         in_plan[fault.kind, context] += 1
-        priorities[fault] = in_step[fault.kind, context, fault.step] + is_minor, is_minor, in_plan[fault.kind, context]
+        rank = in_step[fault.kind, context, fault.step]
+        if is_minor:
+            rank += 1
+        priorities[fault] = rank, is_minor, in_plan[fault.kind, context]
     return sorted(priorities, key=priorities.__getitem__)
 
 
 def _at_requests(operator: Operator, records: Sequence[Record]) -> Iterator[Race]:
     requests = records[0].requests
     points = find_common([[request.point for request in record.requests] for record in records])
-    sorts = [None, *((*request.point[1:4], request.has_target) for request in requests), None]
+    # The verb, resource and name of each request, padded so that the first and the last have neighbours.
+    signatures = [None, *((*request.point[1:4], request.has_target) for request in requests), None]
     for position, (request, point) in enumerate(zip(requests, points, strict=True)):
         if point is None:
             continue
-        context = tuple(sorts[position : position + 3])  # The request, between its neighbours.
+        context = tuple(signatures[position : position + 3])  # The request, between its neighbours.
         for kind in _list_kinds(operator, request):
             fault = Fault(kind, point.step, point, span=2 if kind == "next-step" else 1)
             # A write of another party mostly matters as a conflict, which a touch before the next write causes, too.

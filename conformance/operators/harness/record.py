@@ -1,4 +1,11 @@
-"""What a test has observed, as plain values, and the questions that it asks while it runs."""
+"""The output types of the operator harness: everything that was observed in one test.
+
+A `Record` has the converged state after each step, every write with its author, a timeline of faults and log lines, and the
+reason why the test ended. The oracles check it, faults.py derives further tests from it, and reports quote it. It consists of
+plain values, so that a worker process can return it.
+
+`Judge` is the callback through which the caller can end a step or a test early.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +15,9 @@ from typing import Literal, NamedTuple, Protocol
 from kubeproof.conformance.operators.harness.inputs import THE_OPERATOR, OperatorTest, Point
 from kubeproof.impl.apiserver.strategy import Object
 
-OPERATOR, USER, OTHER_PARTY = "operator", "user", "another party"
+OPERATOR = "operator"
+USER = "user"
+OTHER_PARTY = "another party"
 """Actors. The others are built-in components, named by their user agents."""
 WORKLOADS = "deployments.apps", "statefulsets.apps", "daemonsets.apps"
 
@@ -25,7 +34,7 @@ class Key(NamedTuple):
 
 
 State = Mapping[Key, Object | None]
-"""The objects that were written since the setup; None for one of the setup that is gone. They are shared: do not change them.
+"""The objects that were written since the setup, with None for a deleted one of the setup. They are shared: do not mutate.
 
 Events, Leases, other locks of leader election and allocated addresses are neither in states nor in writes.
 """
@@ -95,7 +104,7 @@ Reason = Literal["completed", "no-start", "exit", "no-convergence", "step-reject
 
 
 class Ending(NamedTuple):
-    """Why a test has ended, in which step, and one line for people. `invariants` has the names of the violated ones."""
+    """Why a test has ended, in which step, and a one-line message. `invariants` has the names of the violated ones."""
 
     reason: Reason
     step: int
@@ -151,23 +160,23 @@ class Record(NamedTuple):
     """Those that could not check a write, each with the reason."""
     violated_rules: Mapping[str, RuleViolation] = {}
     title: str = THE_OPERATOR
-    """What sentences call the tested command."""
+    """The name of the tested command in messages."""
     rests: tuple[tuple[int, int], ...] = ()
-    """The step and the number of writes at each moment at which nothing but a timer could go on."""
+    """The step and the number of writes at each *rest*: a moment at which only a timer could cause more work."""
     requests: tuple[RecordedRequest, ...] = ()
-    """Polls are omitted."""
+    """The leader's requests, without polls."""
     steps_without_effect: tuple[int, ...] = ()
-    """Those that the API server has accepted without a change."""
+    """The steps that the API server has accepted without a change."""
 
 
 class Judge(Protocol):
-    """Is asked while a test runs."""
+    """The checks that the harness calls while a test runs."""
 
     def violated(self, objects: Mapping[Key, Object], write: RecordedWrite) -> Sequence[str]:
-        """The names of the invariants that do not hold for all objects of the cluster after a write. Any ends the test."""
+        """Return the names of the invariants that the cluster's objects violate after a write. Any of them ends the test."""
 
     def expects(self, step: int, state: State) -> bool | None:
-        """Whether a state is the expected one after a step; None if that is not known.
+        """Return whether a state is the expected one after a step, or None if that is not known.
 
-        True ends the step at once. Otherwise the test waits for its patience, after which False ends it.
+        True ends the step immediately. Otherwise the test waits for its patience, after which False ends the test.
         """

@@ -1,4 +1,9 @@
-"""What follows if the tested command replaces built-in controllers or the scheduler."""
+"""Adapts the harness to a tested command that replaces built-in controllers or the scheduler, as in `kubeproof conform`.
+
+The reference's own version of such a component must then stay off, and the rules of Kubernetes must treat the command's writes
+as that component's. `Replacement` expands a plan's `replaces` into controller names, maps user agents to them, and reads the
+settings that the rules need, such as the node grace period, from the command's flags. For an ordinary operator it is empty.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +34,7 @@ class Replacement:
         controllers = {flag_name for name in operator.replaces for flag_name in find_flag_names(name)}
         self.names = frozenset({*operator.replaces, *controllers})
         self.actors = frozenset({ACCOUNTS[name] for name in controllers} | ({SCHEDULER} & self.names))
-        """The same as rules know them."""
+        """The same components, by the actor names that rules use."""
         self.scheduler_names = list_profiles(operator.configuration)
         self.node_grace_s = DEFAULT.node_monitor_grace_period
         """The time without a heartbeat after which a node is unreachable."""

@@ -1,4 +1,9 @@
-"""One replica of the operator: its processes, its connection to the cluster, and what it has observed."""
+"""The state that the harness keeps for one replica, that is, one start of the operator under test.
+
+Each crash or failover in a test brings a new replica (deployment.py). This class ties its processes to its API endpoint, and
+tracks what it has observed. It also has the switches by which faults distort its view of the cluster: stalled watches (`held`),
+stale lists (`stale`) and expired watches (`compacted`).
+"""
 
 from __future__ import annotations
 
@@ -16,8 +21,10 @@ from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.watch import Event
 
 ALL = "*"
-CONNECTED, LEADS, SERVES_WEBHOOKS = "(reads objects)", "(leads)", "(serves webhooks)"
-"""Milestones of a replica's start, beside the resources that it watches."""
+# The milestones of a replica's start, in addition to the resources that it watches.
+CONNECTED = "(reads objects)"
+LEADS = "(leads)"
+SERVES_WEBHOOKS = "(serves webhooks)"
 EPHEMERAL_MIN = 32768
 """A port from here on was chosen by the system: Linux starts here, macOS at 49152."""
 
@@ -33,11 +40,11 @@ class Replica:
     process: ProcessTree | InProcess
     milestones: set[str] = field(default_factory=set)
     uids: set[str] = field(default_factory=set)
-    """Those of the objects that it was sent."""
+    """The UIDs of the objects that it was sent."""
     observed: int = 0
     """The number of the test's writes that it has certainly observed, and has had the time to act on."""
     held: set[str] = field(default_factory=set)
-    """The resources whose watches stand still, or ALL."""
+    """The resources whose watches are stalled, or ALL."""
     stale: dict[str, int] = field(default_factory=dict)
     """The revision at which a resource is listed if the request allows any."""
     compacted: int = 0
@@ -54,14 +61,14 @@ class Replica:
         return [self.process, *self.stubs.values()]
 
     def holds(self, stream: Stream) -> bool:
-        """Whether a watch stands still."""
+        """Whether a watch is stalled."""
         return ALL in self.held or stream.resource in self.held
 
     def observe(self, body: object) -> None:
         """Note the uids in an object or a list that the replica is sent."""
         if isinstance(body, dict):
             items: list[Object] = body["items"] if isinstance(body.get("items"), list) else [body]
-            self.uids.update(each.get("metadata", {}).get("uid", "") for each in items if isinstance(each, dict))
+            self.uids.update(item.get("metadata", {}).get("uid", "") for item in items if isinstance(item, dict))
 
     def send(self, stream: Stream, event: Event) -> None:
         """Deliver an event."""
@@ -73,7 +80,7 @@ class Replica:
         return set() if self.host.has_own_network else self.process.listeners()
 
     def fixed_ports(self, listeners: Iterable[tuple[str, int]]) -> tuple[int, ...]:
-        """The ports of its listeners that another replica would want, too."""
+        """Return the ports of its listeners that another replica would need, too."""
         return tuple(sorted({port for _, port in listeners if port < EPHEMERAL_MIN} - self.launch.ports))
 
     def pause(self) -> None:
@@ -83,7 +90,7 @@ class Replica:
         self.process.signal(signal.SIGSTOP)
 
     def resume(self) -> None:
-        """Let its processes go on. Its watches still stand still."""
+        """Resume its processes. Its watches remain stalled."""
         self.is_paused = False
         self.process.signal(signal.SIGCONT)
 

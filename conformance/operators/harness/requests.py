@@ -1,4 +1,9 @@
-"""Names the leader's requests before they are served, and tells which fault of the test precedes one."""
+"""Records the operator's API requests under stable names, so that a fault can be injected just before any of them.
+
+points.py does this for writes that take effect. The faults `fail-read`, `next-step` and `touch` can also hit reads and writes
+that change nothing, so this module names a request before it is served. races.py derives tests from the requests of fault-free
+runs, and during a test lock_step.py asks here whether a fault is due.
+"""
 
 from __future__ import annotations
 
@@ -27,17 +32,17 @@ class Requests:
 
     def add(self, call: Call) -> int | None:
         """Record a request, and return the index of the fault that precedes it."""
-        wanted = call.attributes
-        if not call.resource or wanted.verb == "watch":
+        attributes = call.attributes
+        if not call.resource or attributes.verb == "watch":
             return None
         target = self._find_target(call)
         if target:
             self._points.kinds.setdefault(call.resource, target["kind"])
         name = ANY_NAME
-        if wanted.name:
-            name = name_of(target["metadata"] if target else {"namespace": wanted.namespace, "name": wanted.name})
-        resource = "/".join(filter(None, (call.resource, wanted.subresource)))
-        point = self._numbers.assign(Point(self._cluster.step, wanted.verb, resource, name, 0))
+        if attributes.name:
+            name = name_of(target["metadata"] if target else {"namespace": attributes.namespace, "name": attributes.name})
+        resource = "/".join(filter(None, (call.resource, attributes.subresource)))
+        point = self._numbers.assign(Point(self._cluster.step, attributes.verb, resource, name, 0))
         is_in_webhook = self._cluster.handler.is_waiting
         self.recorded.append(RecordedRequest(point, bool(target), bool(self.find_touched(call)), is_in_webhook))
         # The step whose webhook is running has not been taken yet, so nothing can follow it.
@@ -51,15 +56,15 @@ class Requests:
             return target
         if not self._cluster.step:
             return None
-        wanted = self._steps[self._cluster.step - 1].value
-        metadata = wanted["metadata"]
+        step_object = self._steps[self._cluster.step - 1].value
+        metadata = step_object["metadata"]
         for key, value in self._cluster.objects.items():
             is_named = key.name == metadata.get("name") and key.namespace in ("", metadata.get("namespace") or "default")
-            if is_named and value["kind"] == wanted["kind"]:
+            if is_named and value["kind"] == step_object["kind"]:
                 return value
         return None
 
     def _find_target(self, call: Call) -> Object | None:
-        wanted = call.attributes
-        namespace = "" if call.resource == "namespaces" else wanted.namespace
-        return self._cluster.objects.get(Key(call.resource, namespace, wanted.name))
+        attributes = call.attributes
+        namespace = "" if call.resource == "namespaces" else attributes.namespace
+        return self._cluster.objects.get(Key(call.resource, namespace, attributes.name))

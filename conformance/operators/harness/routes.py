@@ -1,4 +1,10 @@
-"""Which stub gets the connections to each address and port."""
+"""Computes the routing table of an operator test: which stub receives the connections to each address and port.
+
+A stub is a user's command or server that stands in for something that the operator connects to, such as its database
+(`--stub`). Routes come from three sources: the running pods and the Services of the test cluster, much as for kube-proxy; hosts
+outside the cluster, which get made-up addresses; and servers on this machine's loopback that the operator's arguments or
+variables name. network.py opens a relay for each route.
+"""
 
 from __future__ import annotations
 
@@ -69,10 +75,11 @@ def _add(routes: dict[Address, Target], stub: Stub, address: str | None, value: 
 
 
 def _find_port(pod: Object, port: int | str) -> int:
+    """Resolve a Service's `targetPort`, which may be the name of a container port. Return 0 if the pod has no such port."""
     if isinstance(port, int):
         return port
-    ports = (each for container in pod["spec"]["containers"] for each in fields.items(container, "ports"))
-    return next((each["containerPort"] for each in ports if each.get("name") == port), 0)
+    ports = (declared for container in pod["spec"]["containers"] for declared in fields.items(container, "ports"))
+    return next((declared["containerPort"] for declared in ports if declared.get("name") == port), 0)
 
 
 def route_outside(stubs: Sequence[Stub]) -> dict[Address, Target]:
@@ -91,7 +98,8 @@ def route_outside(stubs: Sequence[Stub]) -> dict[Address, Target]:
 def route_loopback(texts: Iterable[str]) -> Iterator[tuple[Address, Target]]:
     """Yield a route to each server on this machine's loopback that an argument or a variable of the operator names."""
     for host, port in dict.fromkeys(ON_LOOPBACK.findall("\n".join(texts))):
-        for address in (LOOPBACK, "::1") if host == "localhost" else (host.strip("[]"),):
+        addresses = [LOOPBACK, "::1"] if host == "localhost" else [host.strip("[]")]
+        for address in addresses:
             if int(port) in PORTS and _is_taken((address, int(port))):
                 stub = Stub(f"{host}:{port}", host, int(port), address=(address, int(port)))
                 yield (address, int(port)), Target(stub, address, host)

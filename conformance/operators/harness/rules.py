@@ -1,4 +1,10 @@
-"""Checks the rules of Kubernetes during a test."""
+"""Checks the guarantees of Kubernetes (systems/kubernetes/rules) on every write during a test of the operator harness.
+
+These rules are the main oracle when `kubeproof conform` tests a real controller manager or scheduler. They accept a write if
+some state that the writer's cache could hold justifies it. So this module keeps the history of writes, and tells the rules what
+the harness knows: when all caches were last current, which responses were lost, and how far the clocks differ. After each step
+it also checks the rules about converged states.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +61,7 @@ class Rules:
     ) -> None:
         self._wall = wall
         flags = Flags(replacement.node_grace_s, POD_ADDRESSES, replacement.scheduler_names)
-        self.history = History(wall.read(), cloud, {each.name: each for each in machines}, flags=flags)
+        self.history = History(wall.read(), cloud, {machine.name: machine for machine in machines}, flags=flags)
         for write in creations:
             self.history.add(write)
         self.monitor = Monitor(OF_RELEASE if replacement.names else OF_REFERENCE, self.history)
@@ -105,7 +111,7 @@ class Rules:
         self._collect()
 
     def note_settled(self, *, is_any_cache_stale: bool) -> None:
-        """Note that nobody has work. A replaced controller whose cache is stale may still act on earlier states."""
+        """Note that no component has work. A replaced controller whose cache is stale may still act on earlier states."""
         self._settled = self.history.count
         if not (is_any_cache_stale and self._replacement.names):
             self.history.forget_until(inf)
@@ -113,7 +119,8 @@ class Rules:
 
     def note_unacknowledged(self, *, only_last: bool = False) -> None:
         """Note that the leader does not know that the earlier requests have taken effect, or only that the last one has."""
-        for request in self._requests[-1:] if only_last else self._requests:
+        unacknowledged = self._requests[-1:] if only_last else self._requests
+        for request in unacknowledged:
             self.history.note_failure(request)
 
     def note_failed_creation(self) -> None:
@@ -131,7 +138,7 @@ class Rules:
         return findings
 
     def _set_time(self, now: float) -> None:
-        """With a replaced component the rules go by real time, as it does. To them the built-in ones then have wrong clocks."""
+        """Set the rules' clock. With a replaced component that is real time, and the built-in ones count as skewed."""
         if not self._replacement.names:
             self.history.now = now
             return

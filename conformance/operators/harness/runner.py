@@ -1,4 +1,9 @@
-"""The entry point: prepares the cluster once, and runs tests on copies of it."""
+"""The entry point of the operator harness: `Harness.run` takes one test and returns its record.
+
+A `Harness` holds what the tests of one worker share: the snapshot of the cluster after the setup (preparation.py), the TLS
+context, the runtime for pods, and the watchdog. Each test gets a fresh cluster, event loop and temporary folder, and is
+executed by play.py.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +61,7 @@ class Harness:
         Raises InvalidInput if the command cannot be executed.
         """
         operator = self._operator._replace(command=command or self._operator.command)
-        begun = time.process_time()
+        started = time.process_time()
         prepared = self._prepared
         cluster = Cluster(operator, prepared.snapshot, self._identity.certificate.decode(), test.order, test.seed)
         cluster.converge()
@@ -66,12 +71,12 @@ class Harness:
             asyncio.Runner(loop_factory=lambda: loop) as runner,
         ):
             site = Site(operator, self._guard, Path(folder), self._identity, self._tls, self._runtime)
-            play = Play(loop, site, cluster, prepared.token, test, judge)
-            runner.run(play.run())
-        record = play.record()
+            execution = Play(loop, site, cluster, prepared.token, test, judge)
+            runner.run(execution.run())
+        record = execution.record()
         if record.ending.reason == "no-start":
             record = record._replace(ending=record.ending._replace(message="; ".join((record.ending.message, *self._lost))))
-        processor_s = record.processor_s + time.process_time() - begun
+        processor_s = record.processor_s + time.process_time() - started
         return record._replace(warnings=(*prepared.warnings, *self._lost, *record.warnings), processor_s=processor_s)
 
     def close(self) -> None:

@@ -1,4 +1,11 @@
-"""The API server of a test. It tells who changes which object, and can reject a write at the moment when it would take effect."""
+"""The API server of an operator test, with a hook just before each write to its store.
+
+Faults target only writes that really change something, and that is known only after admission, validation and the check of the
+resourceVersion. So `Server` previews each store transaction and asks the request's `Origin` whether to let it through. A
+refused write fails as if etcd had changed its leader.
+
+The functions at the end recognise the writes that tests ignore: leader locks, and updates of timestamps alone.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +58,9 @@ class _LeaderChanged(ApiError, StoreError):
 
     def __init__(self) -> None:
         Exception.__init__(self, self.text)
-        self.code, self.reason, self.message = 500, "InternalError", self.text
+        self.code = 500
+        self.reason = "InternalError"
+        self.message = self.text
         self.continue_ = ""
         self.retry_after = 0
         self.details = {}
@@ -68,9 +77,10 @@ class Server(ReportingServer):
         return None
 
     def _effect(self, request: Request) -> Write | None:
-        """What a request would change. The API server writes only by transactions with one comparison and one operation."""
+        """Return the write that a request would make. The API server's transactions have one comparison and one operation."""
         if not isinstance(request, TxnRequest) or not isinstance(change := request.success[0], PutRequest | DeleteRangeRequest):
             return None
+        # The failure branch reads the key. Running it in both cases gives the comparison's result and the old value.
         probe = cast(TxnResponse, self.store.read(request._replace(success=request.failure), 0))
         if not probe.succeeded:
             return None
@@ -84,7 +94,7 @@ class Server(ReportingServer):
 
 
 def key_of(write: Write) -> Key:
-    """The key of the written object."""
+    """Return the key of the written object."""
     group = write.value["apiVersion"].rpartition("/")[0]
     resource = f"{write.kind}.{group}" if group and "." not in write.kind else write.kind
     return Key(resource, namespace(write.value), name(write.value))
@@ -96,22 +106,22 @@ def is_lock(write: Write) -> bool:
 
 
 def only_updates_times(old: Object | None, new: Object | None) -> bool:
-    """Whether nothing but timestamps differs. Such a write happens or not as a second has passed or not."""
+    """Whether only timestamps differ. Whether such a write happens at all depends on whether a second has passed."""
     if not (old and new) or old.get("spec") != new.get("spec"):  # a time in a template restarts pods
         return False
     return _differ_only_in_times(content(old), content(new))
 
 
 def content(value: Object) -> Object:
-    """An object without the metadata that changes with every write."""
-    return value | {"metadata": {field: each for field, each in value["metadata"].items() if field not in BOOKKEEPING}}
+    """Return an object without the metadata that changes with every write."""
+    return value | {"metadata": {field: child for field, child in value["metadata"].items() if field not in BOOKKEEPING}}
 
 
 def _differ_only_in_times(old: object, new: object) -> bool:
     if old == new:
         return True
     if isinstance(old, dict) and isinstance(new, dict):
-        keys = [sorted(each) for each in (old, new)]
+        keys = [sorted(side) for side in (old, new)]
         return _differ_only_in_times(*keys) and all(_differ_only_in_times(old[a], new[b]) for a, b in zip(*keys, strict=True))
     if isinstance(old, list) and isinstance(new, list):
         return len(old) == len(new) and all(map(_differ_only_in_times, old, new))

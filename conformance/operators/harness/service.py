@@ -1,4 +1,9 @@
-"""Serves the requests of replicas on the cluster, and notes what they tell about the operator."""
+"""Forwards one request of the operator to the test's API server, and instruments it.
+
+lock_step.py decides when a request is served, and this module how. It adds the service account's token, serves a stale list or
+an expired watch if a fault requires that, and finds out whether the request's write is the point of a fault. It also notes what
+the requests reveal about the operator: its leader locks, its milestones of startup, and what RBAC denies it.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +52,7 @@ class Service:
         self._token = token
         self._is_applied = is_applied
         self.locks: set[Key] = set()
-        """Those of the operator's leader election: the ones that it has taken before the first step."""
+        """The locks of the operator's leader election: those that it has taken before the first step."""
         self.denied: dict[Denied, None] = {}
         self.stale_lists: dict[str, int] = {}
         self.has_listed_stale = False
@@ -70,9 +75,13 @@ class Service:
     def respond(self, replica: Replica, call: Call, number: int, response: Response) -> None:
         """Send a response to a replica."""
         if response.code == 403 and DENIAL.search(message := message_of(response)):
-            wanted = call.attributes
-            verb = wanted.verb if "attempting to grant" not in message else "bind" if "binding" in wanted.resource else "escalate"
-            self.denied[Denied(verb, wanted.group, wanted.full_resource or call.request.path, wanted.namespace)] = None
+            attributes = call.attributes
+            verb = attributes.verb
+            if "attempting to grant" in message:  # RBAC's prevention of escalation requires one of these verbs.
+                verb = "bind" if "binding" in attributes.resource else "escalate"
+            self.denied[Denied(verb, attributes.group, attributes.full_resource or call.request.path, attributes.namespace)] = (
+                None
+            )
         if call.resource and not self.is_background(call):
             replica.milestones.add(CONNECTED)
         if isinstance(response.body, Watch):
@@ -109,6 +118,7 @@ class Service:
         return stream
 
     def _admits(self, replica: Replica, call: Call, outcome: Outcome, write: Write) -> bool:
+        """Note the point and the fault of a write that is about to happen, and return whether it may take effect."""
         if is_lock(write):
             if self._cluster.step == 0 or key_of(write) in self.locks:
                 self.locks.add(key_of(write))
@@ -146,8 +156,11 @@ class Service:
         )
 
     def _hits_newer_uid(self, replica: Replica, write: RecordedWrite) -> bool:
-        """To delete what one has never seen is common. It is a mistake if one has seen an earlier object of that name."""
+        """Whether a replica deletes an object of which it has observed only a predecessor with the same name.
+
+        Deleting an object without ever having observed that name is common, and no mistake.
+        """
         if write.verb not in ("delete", "deletecollection") or not write.old or write.old["metadata"]["uid"] in replica.uids:
             return False
-        earlier = (each.old for each in self._cluster.writes if each.key == write.key and each.old and not each.new)
-        return any(each["metadata"]["uid"] in replica.uids for each in earlier)
+        earlier = (past.old for past in self._cluster.writes if past.key == write.key and past.old and not past.new)
+        return any(predecessor["metadata"]["uid"] in replica.uids for predecessor in earlier)
