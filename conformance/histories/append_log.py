@@ -1,7 +1,9 @@
-"""Texts by key that grow: `("append", key, text)`, `("put", key, text)`, and `("get", key)`, which answers the whole text.
+"""The sequential model of a key-value store whose strings can be appended to, for linearizability checks.
 
-Where every appended text is unique, a get shows the order of all appends before it. The search uses this to drop states that no
-later get can see.
+The requests are `("append", key, text)`, `("put", key, text)`, and `("get", key)`, which returns the whole text.
+
+Every order of concurrent appends gives another state, so a plain search explodes. But where the texts are unique, a get reveals
+the order of all appends before it. `look_ahead` uses that to prune the states that are not a prefix of a later response.
 """
 
 from __future__ import annotations
@@ -14,7 +16,7 @@ from kubeproof.conformance.histories.history import NEVER, UNKNOWN, Event, Histo
 from kubeproof.conformance.histories.model import REJECTED, Prune, Register, State
 
 UNSEEN = "\0"
-"""Stands for all texts that no later get shows."""
+"""Stands for all texts that no later get returns, which need not be distinguished."""
 
 
 class AppendLog(Register):
@@ -37,18 +39,18 @@ class AppendLog(Register):
 
     def takes(self, request: Any, answer: Any) -> bool:
         texts = (answer,) if request[0] == "get" and answer is not UNKNOWN else request[2:]
-        return super().takes(request, answer) and all(isinstance(each, str) for each in texts)
+        return super().takes(request, answer) and all(isinstance(text, str) for text in texts)
 
     def look_ahead(self, history: History) -> Prune | None:
-        """Before a get is called, back to the put with whose text its answer begins, the text must be a prefix of the answer."""
+        """Prune by later gets: from the put with which a get's response starts, the text must be a prefix of that response."""
         events = events_of(history)
         position = {event: at for at, event in enumerate(events)}
-        puts = {each.request[2]: index for index, each in enumerate(history) if each.request[0] == "put"}
+        puts = {operation.request[2]: index for index, operation in enumerate(history) if operation.request[0] == "put"}
         lengths = sorted({*map(len, puts)})
-        if "" in puts or len(puts) < sum(each.request[0] == "put" for each in history):
+        if "" in puts or len(puts) < sum(operation.request[0] == "put" for operation in history):
             return None  # texts are not unique
-        answers: dict[int, tuple[float, int, float, str, str]] = {}
-        """Of each get: its end, the positions of the put that its answer begins with, that put's text, and the answer."""
+        gets: dict[int, tuple[float, int, float, str, str]] = {}
+        """For each get: its end, the positions of the call and the return of that put, the put's text, and the response."""
         following: list[tuple[float, str, str] | None] = [None] * len(events)
         later: list[tuple[float, int, float, str, str]] = []
         """Gets that are called later, the first to return first."""
@@ -62,18 +64,18 @@ class AppendLog(Register):
                 bases = [text for length in lengths if length <= len(get.answer) and (text := get.answer[:length]) in puts]
                 if len(bases) > 1:
                     return None
-                begin = position[Event(puts[bases[0]], is_return=False)] if bases else 0
-                end = position.get(Event(puts[bases[0]], is_return=True), NEVER) if bases else -1
-                answers[index] = get.end, begin, end, "".join(bases), get.answer
-                heappush(later, answers[index])
+                put_call = position[Event(puts[bases[0]], is_return=False)] if bases else 0
+                put_return = position.get(Event(puts[bases[0]], is_return=True), NEVER) if bases else -1
+                gets[index] = get.end, put_call, put_return, "".join(bases), get.answer
+                heappush(later, gets[index])
 
         def prune(text: State, position: int, waiting: Iterable[int]) -> State:
-            seen_by = [answers[index][2:] for index in waiting if answers[index][1] <= position]
+            observers = [gets[index][2:] for index in waiting if gets[index][1] <= position]
             if (next_get := following[position]) is not None:
-                seen_by.append(next_get)
-            for end, base, answer in seen_by:
-                if (position > end or text.startswith(base)) and not answer.startswith(text):
+                observers.append(next_get)
+            for put_return, base, response in observers:
+                if (position > put_return or text.startswith(base)) and not response.startswith(text):
                     return REJECTED
-            return text if seen_by else UNSEEN
+            return text if observers else UNSEEN
 
         return prune

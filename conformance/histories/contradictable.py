@@ -1,4 +1,8 @@
-"""Whether a legal history could have been illegal. One of writes alone could not, whatever the object did."""
+"""Detects a vacuous pass of the linearizability check: a history that no behaviour of the object could have made illegal.
+
+A history of writes alone, for example, is linearizable whatever the object did, so it is no evidence for `holds`. To find out,
+each operation is tried with a nonsensical response, and in other states. The model must reject at least one such variant.
+"""
 
 from __future__ import annotations
 
@@ -10,28 +14,30 @@ from kubeproof.conformance.histories.history import NEVER, History
 from kubeproof.conformance.histories.model import REJECTED, Model, State
 
 MOST_STATES = 16
-"""Each operation is tried in the first states of its order."""
+"""Each operation is tried in this many of the first states of its order."""
 _FOREIGN = object()
 """A response that no correct object gives."""
 
 
 def is_contradictable(model: Model, orders: Iterable[History]) -> bool:
-    """Whether the model rejects a completed operation of these legal orders with another response, or at another position."""
+    """Return whether the model rejects a completed operation of these orders with another response, or at another position."""
     for order in orders:
         states = [*islice(_states_before(model, order), MOST_STATES)]
-        for each in order:
-            if each.end != NEVER and any(
-                _rejects(model, state, each.request, response) for state in states for response in (_FOREIGN, each.answer)
-            ):
-                return True
+        for operation in order:
+            if operation.end == NEVER:
+                continue
+            for state in states:
+                if any(_rejects(model, state, operation.request, response) for response in (_FOREIGN, operation.answer)):
+                    return True
     return False
 
 
 def _states_before(model: Model, order: History) -> Iterator[State]:
+    """Yield the state before each operation."""
     state = model.initial
-    for each in order:
+    for operation in order:
         yield state
-        state = model.step(state, each.request, each.answer)
+        state = model.step(state, operation.request, operation.answer)
 
 
 def _rejects(model: Model, state: State, request: Any, response: Any) -> bool:

@@ -1,7 +1,8 @@
-"""Explains why a history is not linearizable, by a few operations that conflict whatever the others did.
+"""Shrinks a history that is not linearizable to a few operations that conflict whatever the others did: its *core*.
 
-An operation without its response may have happened at any time, or never, which only allows more orders. So operations lose
-their responses as long as no order is legal. Each of those that keep theirs is needed.
+Simply deleting operations could create new violations, such as a read of a value that nobody wrote. So operations only lose
+their responses. Such an operation may have happened at any time, or never, which only allows more orders. Responses are removed
+as long as no order is legal, and each one that remains is needed. judge.py calls this when the search has failed.
 """
 
 from __future__ import annotations
@@ -41,10 +42,13 @@ class Explanation(NamedTuple):
     def reason(self, model: Model) -> str:
         """Return the explanation as one sentence."""
         text = f"{described(model, self.stuck)} cannot be linearized"
+        others = len(self.core) - 1
         if self.conflict is not None:
             text += f": it conflicts with {described(model, self.conflict)}"
-        others = max(0, len(self.core) - 1 - (self.conflict is not None))
-        return f"{text} and {others} other operation{'s' * (others > 1)}" if others else text
+            others -= 1
+        if others > 0:
+            text += f" and {others} other {'operation' if others == 1 else 'operations'}"
+        return text
 
 
 def described(model: Model, operation: Operation) -> str:
@@ -58,20 +62,20 @@ def explain(model: Model, history: History, found: Found, limits: Limits) -> Exp
     end = history[found.stuck].end
     prefix = [history[index] for index in found.order]
     if model.look_ahead(history) is not None or _is_legal(model, _until(history, end), limits):
-        # the search has used answers that came later
+        # The search may have used later responses, so the return at which it got stuck need not be the first illegal one.
         end, prefix = _longest_prefix(model, history, prefix, limits)
-    stuck = next(each for each in history if each.end == end)
+    stuck = next(operation for operation in history if operation.end == end)
     core = _core(model, _until(history, end), limits)
-    others = [each for each in core if each != stuck]
-    before = [each for each in others if each.end < stuck.call]
-    conflict = max(before or others, key=lambda each: each.end, default=None)
+    others = [operation for operation in core if operation != stuck]
+    before = [operation for operation in others if operation.end < stuck.call]
+    conflict = max(before or others, key=lambda operation: operation.end, default=None)
     return Explanation(stuck, core, conflict, prefix)
 
 
 def _until(history: History, end: float) -> list[Operation]:
     """Return the history as it was known at a time."""
-    called = [each for each in history if each.call <= end]
-    return without_answers(called, [index for index, each in enumerate(called) if each.end > end])
+    called = [operation for operation in history if operation.call <= end]
+    return without_answers(called, [index for index, operation in enumerate(called) if operation.end > end])
 
 
 def _is_legal(model: Model, history: History, limits: Limits) -> bool:
@@ -84,7 +88,7 @@ def _is_legal(model: Model, history: History, limits: Limits) -> bool:
 
 def _longest_prefix(model: Model, history: History, prefix: list[Operation], limits: Limits) -> tuple[float, list[Operation]]:
     """Return the first return after which no order is legal, and a legal order of what was before it."""
-    ends = sorted(each.end for each in history if each.end != NEVER)
+    ends = sorted(operation.end for operation in history if operation.end != NEVER)
     legal = -1
     illegal = len(ends) - 1
     while illegal - legal > 1:
@@ -107,22 +111,22 @@ def _core(model: Model, history: History, limits: Limits) -> list[Operation]:
     attempts = MOST_OPERATIONS // len(history)
     if attempts < LEAST_ATTEMPTS:
         return []
-    answered = [index for index, each in enumerate(history) if each.end != NEVER]
+    completed = [index for index, operation in enumerate(history) if operation.end != NEVER]
     failures = 0
 
     def is_illegal(kept: list[int]) -> bool:
-        """Whether no order is legal, whatever the others did. That is not known if it would take too long."""
+        """Return whether no order is legal if only these keep their responses. A search that takes too long counts as no."""
         nonlocal failures
         if failures == MOST_FAILURES:
             return False
         try:
-            return search(model, without_answers(history, {*answered}.difference(kept)), limits, STEPS).stuck is not None
+            return search(model, without_answers(history, {*completed}.difference(kept)), limits, STEPS).stuck is not None
         except OutOfSteps:
             failures += 1
             return False
 
     try:
-        needed = fewest(answered, is_illegal, attempts)
+        needed = fewest(completed, is_illegal, attempts)
     except LimitReached:
         return []
     return [history[index] for index in needed]

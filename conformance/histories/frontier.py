@@ -1,8 +1,15 @@
-"""Searches for a legal order of a history, return by return: all configurations that the operations so far may have led to.
+"""The search for a linearization of a client history.
 
-Three reductions keep the frontier small. A read is placed as soon as a state accepts it. An operation with an unknown outcome is
-used only when a return needs it, and equal ones in the order of their calls. Of two configurations with the same state, the one
-that has used fewer unknown operations and lacks fewer reads makes the other superfluous.
+It sweeps over the calls and returns in the order of time, and keeps the *frontier*: all *configurations* that the operations so
+far may have led to. A configuration is a state of the model, with the pending operations that are already *placed* in the
+order. When an operation returns, only configurations in which it can be placed survive. An empty frontier is a violation.
+
+Three reductions keep the frontier small:
+
+- A read is placed as soon as a state accepts it.
+- An operation with an unknown outcome is used only when a return needs it, and equal ones in the order of their calls.
+- Of two configurations with the same state, the one that has used fewer unknown operations and lacks fewer reads makes the
+  other superfluous.
 """
 
 from __future__ import annotations
@@ -27,6 +34,7 @@ that are not placed. Fewer bits leave more options, so no set under one key cont
 
 
 Take = Callable[[State, int, int, Path], None]
+"""Receives a configuration: the state, the bits of placed writes, the bits that limit its options, and the path."""
 
 
 class Found(NamedTuple):
@@ -111,14 +119,15 @@ class _Search:
         is_read = index in self._reads
         bit = self._reads[index] if is_read else self._writes[index]
         done: Front = {}
-        seen: Front = {}
+        visited: Front = {}
         waiting: defaultdict[int, list[tuple[State, int, int, Path]]] = defaultdict(list)
         """Those to continue, by the number of unknown operations that they use."""
 
         def take(state: State, placed: int, lacking: int, path: Path) -> None:
-            if not lacking & bit if is_read else placed & bit:
+            is_placed = not lacking & bit if is_read else placed & bit
+            if is_placed:
                 _keep(done, state, placed & ~bit, lacking, path)
-            elif _keep(seen, state, placed, lacking, path):
+            elif _keep(visited, state, placed, lacking, path):
                 waiting[(lacking & self._unknown_bits).bit_count()].append((state, placed, lacking, path))
 
         for (state, placed), paths in self._front.items():
@@ -129,26 +138,28 @@ class _Search:
             used = min(waiting)
             while waiting[used]:
                 state, placed, lacking, path = waiting[used].pop()
-                if lacking in seen[state, placed]:  # no other one has made it superfluous
+                if lacking in visited[state, placed]:  # no other one has made it superfluous
                     self._continue(state, placed, lacking, path, take)
             del waiting[used]
         self._front = done
         self._free.append(bit)
-        del (self._reads if is_read else self._writes)[index]
         if is_read:
+            del self._reads[index]
             self._accepted.clear()
+        else:
+            del self._writes[index]
 
     def _continue(self, state: State, placed: int, lacking: int, path: Path, take: Take) -> None:
         """Take the configurations after one more write, and after all reads that its state accepts."""
         for index, bit in self._writes.items():
-            if not placed & bit and (now := self._step(state, index)) is not REJECTED:
-                self._take(now, placed | bit, *self._absorbed(now, lacking, (path, index)), take)
+            if not placed & bit and (after := self._step(state, index)) is not REJECTED:
+                self._take(after, placed | bit, *self._absorbed(after, lacking, (path, index)), take)
         for equal in self._unknown.values():
             for bit, index in equal:
                 if not lacking & bit:
-                    now = self._step(state, index)
-                    if now is not REJECTED and now != state:
-                        self._take(now, placed, *self._absorbed(now, lacking | bit, (path, index)), take)
+                    after = self._step(state, index)
+                    if after is not REJECTED and after != state:
+                        self._take(after, placed, *self._absorbed(after, lacking | bit, (path, index)), take)
                     break  # the others would do the same
 
     def _take(self, state: State, placed: int, lacking: int, path: Path, take: Take) -> None:
@@ -195,7 +206,7 @@ def _keep(front: Front, state: State, placed: int, lacking: int, path: Path) -> 
     for other in others:
         if other & lacking == other:
             return False
-    for other in [each for each in others if each & lacking == lacking]:
+    for other in [bits for bits in others if bits & lacking == lacking]:
         del others[other]
     others[lacking] = path
     return True

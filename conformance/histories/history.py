@@ -1,4 +1,8 @@
-"""A client history has the operations that clients have called, with the responses that they got."""
+"""The input of the linearizability checker: a history of operations, each with its request, response, and start and end time.
+
+Operations whose intervals overlap are concurrent. One that has timed out, or whose client has crashed, has the response UNKNOWN
+and the end NEVER. What requests and responses mean is up to the model (model.py).
+"""
 
 from __future__ import annotations
 
@@ -46,21 +50,24 @@ class Event(NamedTuple):
 
 def events_of(history: History) -> list[Event]:
     """Return all calls and returns in order."""
-    found = [(each.call, False, index) for index, each in enumerate(history)]
-    found += [(each.end, True, index) for index, each in enumerate(history) if each.end != NEVER]
+    events = [(operation.call, False, index) for index, operation in enumerate(history)]
+    events += [(operation.end, True, index) for index, operation in enumerate(history) if operation.end != NEVER]
     # At equal times calls come first, so that such operations overlap. That allows more orders, and so raises no false alarm.
-    return [Event(index, is_return) for _, is_return, index in sorted(found)]
+    return [Event(index, is_return) for _, is_return, index in sorted(events)]
 
 
 def partitioned(history: History, key: Callable[[Any], Hashable]) -> list[list[Operation]]:
     """Return a part for each key of the requests. Linearizability is local (Herlihy and Wing), so each is checked alone."""
     parts: defaultdict[Hashable, list[Operation]] = defaultdict(list)
-    for each in history:
-        parts[key(each.request)].append(each)
+    for operation in history:
+        parts[key(operation.request)].append(operation)
     return [*parts.values()]
 
 
 def without_answers(history: History, indices: Iterable[int]) -> list[Operation]:
     """Return the history in which these operations have no outcome: each may have happened or not."""
     weakened = set(indices)
-    return [each._replace(answer=UNKNOWN, end=NEVER) if index in weakened else each for index, each in enumerate(history)]
+    return [
+        operation._replace(answer=UNKNOWN, end=NEVER) if index in weakened else operation
+        for index, operation in enumerate(history)
+    ]

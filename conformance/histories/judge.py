@@ -1,7 +1,9 @@
-"""Checks whether a history is linearizable: each operation takes effect atomically, between its call and its end.
+"""Checks whether a client history is linearizable: each operation takes effect atomically, between its call and its end.
 
-The independent parts of a history are searched in turns, first with few steps each, so that a hard part cannot hide a violation
-in an easy one.
+This is the entry point of the package. It splits the history into independent parts, such as one for each key, and searches
+each for a legal order (frontier.py). An order is confirmed by a replay (witness.py), and a violation is minimized (explain.py).
+
+The parts are searched in turns, with a growing number of steps, so that a hard part cannot hide a violation in an easy one.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""The models that ship."""
+"""The built-in sequential models of the linearizability checker, by the names that `kubeproof check --model` accepts.
+
+Without that option, the model is inferred: it is the first one whose forms of requests fit the whole history.
+"""
 
 from __future__ import annotations
 
@@ -21,5 +24,8 @@ MODELS: dict[str, Model] = {
 
 
 def model_for(history: History) -> Model | None:
-    """The first model that takes all these operations."""
-    return next((each for each in MODELS.values() if all(each.takes(one.request, one.answer) for one in history)), None)
+    """Return the first model that accepts the form of all these operations, if any."""
+    for model in MODELS.values():
+        if all(model.takes(operation.request, operation.answer) for operation in history):
+            return model
+    return None

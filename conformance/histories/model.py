@@ -1,6 +1,7 @@
-"""What an object is: its first state, and what each operation does to it and answers.
+"""Sequential specifications for the linearizability checker: the base class `Model`, and the models of registers.
 
-A model of your own needs `initial` and `step`:
+A model says how an object behaves if operations reach it one at a time. A custom model needs only `initial` and `step`, which
+gets a request with its recorded response, and returns the next state or rejects the response:
 
     class Counter(Model):
         initial = 0
@@ -39,36 +40,36 @@ class Model:
     initial: State = None
 
     def step(self, state: State, request: Any, answer: Any) -> State:
-        """The state after an operation with this answer; REJECTED if the answer is wrong. UNKNOWN stands for any answer."""
+        """Return the state after an operation, or REJECTED if its response is wrong. UNKNOWN stands for any response."""
         raise NotImplementedError
 
     def partition(self, request: Any) -> Hashable:  # noqa: ARG002
-        """The independent object that the operation is about. By default there is one object."""
+        """Return the key of the independent object that a request concerns. By default there is one object."""
         return None
 
     def is_read(self, request: Any, answer: Any) -> bool:  # noqa: ARG002
-        """Whether the operation with this answer changes no state. The search is faster where this is known."""
+        """Return whether the operation with this response changes no state. The search is faster where this is known."""
         return False
 
     def look_ahead(self, history: History) -> Prune | None:  # noqa: ARG002
-        """A function that replaces a state by REJECTED if later answers exclude it.
+        """Return a function that replaces a state by REJECTED if later responses exclude it, or None.
 
-        It gets the state, the position in the history's events, and the indices of called reads that have no place yet. It may
-        also replace states that no later answer distinguishes by one of them.
+        The function gets the state, the position in the history's events, and the indices of the pending reads that are not in
+        the order yet. It may also replace states that no later response distinguishes by one of them.
         """
         return None
 
     def takes(self, request: Any, answer: Any) -> bool:  # noqa: ARG002
-        """Whether an operation has the form that the model expects, as far as it comes from a file."""
+        """Return whether an operation from a file has the form that the model expects."""
         return True
 
     def describe(self, request: Any, answer: Any) -> str:
-        """The operation for people."""
+        """Describe an operation for people."""
         return f"{request} -> {answer}"
 
 
 class Register(Model):
-    """A register: `("read",)` answers the value, `("write", value)` sets it."""
+    """A register: `("read",)` returns the value, and `("write", value)` sets it."""
 
     arguments: ClassVar[Mapping[str, int]] = {"read": 0, "write": 1}
 
@@ -90,7 +91,7 @@ class Register(Model):
 
 
 class CasRegister(Register):
-    """A register with `("cas", old, new)`, which answers whether the value was `old` and is now `new`."""
+    """A register with `("cas", old, new)`, which returns whether the value was `old` and is now `new`."""
 
     arguments: ClassVar[Mapping[str, int]] = {"read": 0, "write": 1, "cas": 2}
 
@@ -121,11 +122,13 @@ class KeyValue(CasRegister):
 
 
 def shown(value: Any) -> str:
-    """A value as the formats of histories write it."""
+    """Format a value in EDN, the notation of Jepsen's histories."""
     if type(value) is str:
         return json.dumps(value, ensure_ascii=False)
     if type(value) is tuple:
         return f"[{' '.join(map(shown, value))}]"
     if isinstance(value, str):  # a keyword or a symbol, whose own class knows how it is written
         return repr(value)
-    return "nil" if value is None else str(value).lower() if isinstance(value, bool) else str(value)
+    if value is None:
+        return "nil"
+    return str(value).lower() if isinstance(value, bool) else str(value)

@@ -1,4 +1,8 @@
-"""Locks, as Knossos' model `mutex` has them."""
+"""The sequential model of a lock, for linearizability checks. It corresponds to Knossos' model `mutex`.
+
+The state is whether the lock is held. So a history in which two acquisitions succeed without a release between them is illegal.
+The holder is not tracked.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,7 @@ FUNCTIONS = ("acquire", "release")
 
 
 class Mutex(Model):
-    """`("acquire",)` needs a free lock, `("release",)` one that anybody holds. A second item names one of several locks."""
+    """`("acquire",)` needs a free lock, and `("release",)` a held one. A second item names one of several locks."""
 
     initial: State = False
 

@@ -1,4 +1,8 @@
-"""Registers that count their updates, as the keys of etcd do in the workload `register` of jepsen-io/etcd."""
+"""The sequential model of registers that count their updates, as the keys of etcd do.
+
+It serves the linearizability check of the workload `register` of jepsen-io/etcd, whose responses have the version of a key
+along with its value. Versions make the check stricter, and also let the search prune impossible orders early.
+"""
 
 from __future__ import annotations
 
@@ -20,17 +24,17 @@ class VersionedRegister(KeyValue):
 
     def step(self, state: State, request: Any, answer: Any) -> State:
         version, value = state
-        seen_version, seen = answer if isinstance(answer, tuple) else (None, None)
+        got_version, got_value = answer if isinstance(answer, tuple) else (None, None)
         if request[0] == "read":
-            is_right = seen in (None, value)
+            is_right = got_value in (None, value)
         else:
             is_right = request[0] == "write" or request[2] == value
             version = version + 1
             value = request[-1]
-        return (version, value) if is_right and seen_version in (None, version) else REJECTED
+        return (version, value) if is_right and got_version in (None, version) else REJECTED
 
     def look_ahead(self, history: History) -> Prune | None:
-        """Versions only grow, so none is above that which a later call finds. This bounds the updates without a response."""
+        """Prune states whose version is above one that a later operation observes. This bounds the updates without a response."""
         events = events_of(history)
         found = [NEVER if is_return else _version_found(history[index]) for index, is_return in events]
         highest = [*accumulate(reversed(found), min)][::-1]
@@ -55,7 +59,7 @@ class VersionedRegister(KeyValue):
 
 
 def _version_found(operation: Operation) -> float:
-    """The version before the operation; infinite if it is unknown."""
+    """Return the version before the operation, or infinity if it is unknown."""
     if operation.answer is UNKNOWN or operation.answer[0] is None:
         return NEVER
     version: int = operation.answer[0]

@@ -1,4 +1,8 @@
-"""Confirms a legal order of a history. It shares nothing with the searches but the model."""
+"""Verifies a linearization that the search has found, by simply replaying it on the model.
+
+The search (frontier.py) is heavily optimized. This check shares nothing with it but the model, so that a bug in the search
+cannot produce a false `holds`.
+"""
 
 from __future__ import annotations
 
@@ -9,8 +13,8 @@ from kubeproof.conformance.histories.model import REJECTED, Model
 
 
 def is_witness(model: Model, history: History, order: Sequence[int]) -> bool:
-    """Whether the order has every operation that returned, none twice, respects time, and is one that the model takes."""
-    returned = {index for index, each in enumerate(history) if each.end != NEVER}
+    """Return whether the order has every completed operation and none twice, respects real time, and is legal in the model."""
+    returned = {index for index, operation in enumerate(history) if operation.end != NEVER}
     if len(set(order)) != len(order) or not returned <= set(order):
         return False
     state = model.initial

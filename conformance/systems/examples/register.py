@@ -1,6 +1,7 @@
-"""Clients that write a value and then read it back, and servers that do not know of each other.
+"""An example model for `kubeproof explore`: a register on servers that do not replicate it.
 
-With one server every read sees a write. With two, which clients use in turn, a client can miss what it wrote itself.
+Each client writes a value and then reads it back. With one server, every read returns a written value. With two, which clients
+use in turn, a client can miss its own write, and the explorer finds that counterexample.
 """
 
 from __future__ import annotations
@@ -36,20 +37,20 @@ class Register:
         self.clients = clients
 
     def initial(self) -> tuple[Hashable, ...]:
-        """Nothing is written yet."""
+        """Return the initial states, in which nothing is written yet."""
         return (*(NOTHING for _ in range(self.servers)), *(Client() for _ in range(self.clients)))
 
     def events(self, _component: int, state: Hashable) -> Iterator[Event]:
-        """A client begins once."""
+        """Offer an idle client the event that starts it."""
         if isinstance(state, Client) and state.phase == "idle":
             yield BEGIN
 
     def step(self, component: int, _state: Hashable, _event: Event) -> Step | None:
-        """Write a value of one's own."""
+        """Let a client write its own value."""
         return Step(Client("writing"), (Message(component % self.servers, Request(component, f"value {component}")),))
 
     def receive(self, component: int, state: Hashable, message: Message) -> Step | None:
-        """Servers answer at once; a client reads, at the next server, when its write is done."""
+        """Handle a message. A server responds immediately, and a client reads at the next server when its write is done."""
         request = message.body
         if isinstance(request, Request):
             value = state if request.value is None else request.value
@@ -67,12 +68,12 @@ def reads_a_write(state: Hashable) -> bool:
 
 
 def reads_anothers(state: Hashable, component: int) -> bool:
-    """A client has read what somebody else wrote."""
+    """A client has read what another client wrote."""
     return isinstance(state, Client) and state.phase == "done" and state.read not in (NOTHING, f"value {component}")
 
 
 def model(servers: int = 1, clients: int = 2) -> Model:
-    """So many clients, which use so many servers in turn."""
+    """Build the model with this many servers and clients."""
     names = (*(f"server {number}" for number in range(servers)), *(f"client {number}" for number in range(clients)))
     return Model(
         Register(servers, clients),

@@ -1,6 +1,8 @@
-"""Two-phase commit (Gray and Lamport, "Consensus on Transaction Commit"): one coordinator, N resource managers.
+"""An example model for `kubeproof explore`: two-phase commit, with one coordinator and N resource managers.
 
-Messages are a growing set, as in the TLA+ specification: what was once sent may be received at any later time, again and again.
+It follows Gray and Lamport, "Consensus on Transaction Commit". The invariant is that no participant commits while another
+aborts. Messages are a growing set, as in their TLA+ specification: what was once sent may be received at any later time, again
+and again.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ class TwoPhaseCommit:
         self.managers = tuple(range(1, managers + 1))
 
     def initial(self) -> tuple[Hashable, ...]:
-        """Nobody has said anything yet."""
+        """Return the initial states, in which nothing is prepared or decided."""
         return (Coordinator(), *("working" for _ in self.managers))
 
     def events(self, _component: int, state: Hashable) -> Iterator[Event]:
@@ -45,7 +47,7 @@ class TwoPhaseCommit:
             yield ABORT
 
     def step(self, component: int, state: Hashable, event: Event) -> Step | None:
-        """What the event makes of the state."""
+        """Apply an event: the coordinator announces its decision, or a manager prepares or aborts."""
         if isinstance(state, Coordinator):
             decision = "committed" if event is COMMIT else "aborted"
             return Step(state._replace(state=decision), tuple(Message(manager, decision) for manager in self.managers))
@@ -64,22 +66,22 @@ class TwoPhaseCommit:
 
 
 def outcome(state: Hashable) -> Hashable:
-    """Undecided, working, prepared, committed or aborted."""
+    """Return whether a participant is undecided, working, prepared, committed or aborted."""
     return state.state if isinstance(state, Coordinator) else state
 
 
 def consistent(one: Hashable, other: Hashable) -> bool:
-    """Nobody has committed while somebody else has aborted."""
+    """No participant has committed while another has aborted."""
     return {outcome(one), outcome(other)} != {"committed", "aborted"}
 
 
 def everybody(decision: str) -> Property:
-    """That all come to this decision is possible."""
+    """Return the witness that all participants can reach this decision."""
     return Property(f"all_{decision}", f"All have {decision}.", lambda *all_: {*map(outcome, all_)} == {decision}, None)
 
 
 def model(managers: int = 3) -> Model:
-    """Two-phase commit with so many resource managers."""
+    """Build the model with this many resource managers."""
     return Model(
         TwoPhaseCommit(managers),
         ("coordinator", *(f"manager {number}" for number in range(1, managers + 1))),

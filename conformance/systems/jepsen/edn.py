@@ -1,4 +1,8 @@
-"""Reads EDN, the notation of Clojure's data, as Jepsen writes it (https://github.com/edn-format/edn)."""
+"""A parser for EDN, the data notation of Clojure in which Jepsen writes histories (https://github.com/edn-format/edn).
+
+An entry looks like `{:process 0, :type :invoke, :f :write, :value 3}`. All parsed values are hashable, so that they can be part
+of a model's state. Each top-level value comes with its position, for the line numbers in messages.
+"""
 
 from __future__ import annotations
 
@@ -79,7 +83,7 @@ class _Open(NamedTuple):
 
 
 def read(text: str) -> Iterator[tuple[int, Any]]:
-    """The values of a text, each with its position. Those of a vector around all of them are yielded one by one.
+    """Yield the top-level values of a text with their positions. The items of a top-level vector are yielded one by one.
 
     Vectors, lists and sets become tuples. Tags are ignored. Raises NotEdn.
     """
@@ -90,49 +94,49 @@ def read(text: str) -> Iterator[tuple[int, Any]]:
         if token is None:
             raise NotEdn(f"expected EDN, got {text[at : at + 20]!r}", at)
         kind = token.lastgroup
-        begin = at
+        start = at
         at = token.end()
         if kind is None:
             continue
         if kind == "open":
             if len(stack) > MOST_NESTED:
-                raise NotEdn(f"expected at most {MOST_NESTED} nested collections", begin)
-            stack.append(_Open(token[0], begin, [], []))
+                raise NotEdn(f"expected at most {MOST_NESTED} nested collections", start)
+            stack.append(_Open(token[0], start, [], []))
             continue
         if kind == "tag":
             stack[-1].tags.append(token[0])
             continue
         value: Any
         if kind == "close":
-            done = stack.pop()
-            if _CLOSING.get(done.bracket) != token[0]:
-                raise NotEdn(f"expected {_CLOSING.get(done.bracket, 'a value')}, got {token[0]}", begin)
-            if len(stack) == 1 and done.bracket in _AROUND:
+            closed = stack.pop()
+            if _CLOSING.get(closed.bracket) != token[0]:
+                raise NotEdn(f"expected {_CLOSING.get(closed.bracket, 'a value')}, got {token[0]}", start)
+            if len(stack) == 1 and closed.bracket in _AROUND:
                 continue
-            begin = done.at
-            value = _collection(done)
+            start = closed.at
+            value = _collection(closed)
         else:
             value = _atom(kind, token[0])
         if stack[-1].tags and stack[-1].tags.pop() == "#_":
             continue
         stack[-1].tags.clear()
         if len(stack) == 1 or (len(stack) == 2 and stack[1].bracket in _AROUND):
-            yield begin, value
+            yield start, value
         else:
             stack[-1].items.append(value)
     if len(stack) > 1:
         raise NotEdn(f"expected {_CLOSING[stack[-1].bracket]} before the end of the file", stack[-1].at)
 
 
-def _collection(done: _Open) -> Any:
-    if done.bracket == "#{":
-        return Set(done.items)
-    if done.bracket != "{":
-        return tuple(done.items)
-    keys = done.items[::2]
-    if len(done.items) % 2:
-        raise NotEdn("expected a value for each key of the map", done.at)
-    return Map(zip(keys, done.items[1::2], strict=True))
+def _collection(closed: _Open) -> Any:
+    if closed.bracket == "#{":
+        return Set(closed.items)
+    if closed.bracket != "{":
+        return tuple(closed.items)
+    keys = closed.items[::2]
+    if len(closed.items) % 2:
+        raise NotEdn("expected a value for each key of the map", closed.at)
+    return Map(zip(keys, closed.items[1::2], strict=True))
 
 
 def _atom(kind: str, text: str) -> Any:

@@ -1,6 +1,10 @@
-"""The entries of a Jepsen history, and the operations that they make: an invocation, and its completion if there is one.
+"""Turns the entries of a Jepsen history into operations for the linearizability checker.
 
-`:ok` has happened, `:fail` has not. After `:info`, or without a completion, an operation may still happen at any time.
+Jepsen records an operation as two *entries*: an `:invoke`, and a completion by the same process. After `:ok` the operation has
+happened, and after `:fail` it has not. After `:info`, or without a completion, it may still happen at any time.
+
+Workloads differ in what `:value` holds: a plain value, or a pair `[key value]` (a *keyed* history). The file does not say
+which, so that is inferred from the invocations.
 """
 
 from __future__ import annotations
@@ -24,7 +28,7 @@ WRITES = ("write", "put", "append", "cas")
 
 
 class Entry(NamedTuple):
-    """An entry. `value` are the arguments of an invocation, or the result. Only a versioned register has a `version`."""
+    """An invocation or a completion. `value` has the arguments or the result. Only a versioned register has a `version`."""
 
     line: int
     process: int
@@ -44,7 +48,7 @@ _LOGGED = re.compile(r"jepsen\.util\W+(\d+)\s+:(\w+)\s+:(\S+)\s+(.+)")
 
 
 def logged_entries(path: str, text: str) -> Iterator[Entry]:
-    """The entries of a log. Other lines are skipped."""
+    """Yield the entries in Jepsen's text log. Other lines are skipped."""
     for number, line in enumerate(text.split("\n"), 1):
         found = _LOGGED.search(line)
         if found is None:
@@ -55,7 +59,7 @@ def logged_entries(path: str, text: str) -> Iterator[Entry]:
         if type_ not in TYPES:
             raise InvalidInput(path, number, f"expected :invoke, :ok, :fail or :info, got :{type_}")
         try:
-            values = [each for _, each in read(f"({value})")]
+            values = [parsed for _, parsed in read(f"({value})")]
         except NotEdn as error:
             raise InvalidInput(path, number, str(error)) from error
         yield Entry(number, int(process), type_, function, values[0])
@@ -65,12 +69,12 @@ def logged_entries(path: str, text: str) -> Iterator[Entry]:
 
 
 def edn_entries(path: str, text: str) -> Iterator[Entry]:
-    """The entries of a history in EDN. Those of the nemesis are skipped."""
+    """Yield the entries of a history in EDN. Those of the nemesis, which injects faults, are skipped."""
     return entries_of(path, text, read(text))
 
 
 def entries_of(path: str, text: str, values: Iterable[tuple[int, Any]]) -> Iterator[Entry]:
-    """The entries that the values of a text are, which come with their positions."""
+    """Convert the parsed values of a text, given with their positions, into entries with line numbers."""
     line = 1
     passed = 0
     try:
@@ -91,42 +95,42 @@ def _entry(path: str, line: int, value: Map) -> Entry | None:
     type_: Any = value.get(Keyword("type"))
     function: Any = value.get(Keyword("f"))
     if isinstance(process, Keyword):
-        return None
+        return None  # This is the nemesis.
     result = value.get(Keyword("value"))
     if function is None and (type_ in ("fail", "info") or _is_transaction(result)):  # Elle needs no :f
         function = Keyword("txn")
-    for name, seen, is_right in (
-        ("process", process, type(process) is int),
-        ("type", type_, type_ in TYPES),
-        ("f", function, isinstance(function, Keyword)),
+    for name, got, expected, is_valid in (
+        ("process", process, "a number", type(process) is int),
+        ("type", type_, "one of :invoke, :ok, :fail, :info", type_ in TYPES),
+        ("f", function, "a keyword", isinstance(function, Keyword)),
     ):
-        if not is_right:
-            expected = {"process": "a number", "type": "one of :invoke, :ok, :fail, :info", "f": "a keyword"}[name]
-            raise InvalidInput(path, line, f":{name}: expected {expected}, got {shortened(shown(seen))}")
+        if not is_valid:
+            raise InvalidInput(path, line, f":{name}: expected {expected}, got {shortened(shown(got))}")
     if Keyword("key") in value:
         result = (value[Keyword("key")], result)
     return Entry(line, process, type_, function, result)
 
 
 def _is_transaction(value: Any) -> bool:
-    return isinstance(value, tuple) and all(isinstance(each, tuple) and len(each) == 3 for each in value)
+    return isinstance(value, tuple) and all(isinstance(step, tuple) and len(step) == 3 for step in value)
 
 
 # ---- operations
 
 
 def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = False, has_versions: bool = False) -> list[Operation]:
-    """The operations of all processes. Those that failed have not happened, and are omitted.
+    """Pair invocations with their completions. Operations that have failed have not happened, and are omitted.
 
     `call` and `end` are positions in `entries`. A custom model gets Python's own values, and decides itself what the value of a
     completion means.
     """
-    found: list[Operation] = []
+    operations: list[Operation] = []
     pending: dict[int, tuple[Entry, int]] = {}
     all_entries = list(entries if is_custom else map(_with_exact_value, entries))
     is_keyed = has_versions or any(map(_is_keyed, all_entries)) or (not is_custom and _are_all_keyed(all_entries))
+    # The value of an invoked read is a copy of its result and must go, unless the workload passes keys as arguments.
     if not is_custom and (is_keyed or not any(map(_has_key_as_argument, all_entries))):
-        all_entries = [_without_result(path, each, is_keyed) for each in all_entries]
+        all_entries = [_without_result(path, entry, is_keyed) for entry in all_entries]
     for position, entry in enumerate(all_entries):
         invoked = pending.pop(entry.process, None)
         if invoked is not None:
@@ -136,76 +140,81 @@ def operations_of(path: str, entries: Iterable[Entry], *, is_custom: bool = Fals
             if entry.type == "ok":
                 if not is_custom:
                     _require_same_arguments(path, invocation, entry, is_keyed)
-                answer = True if entry.function == "cas" else _key_and_value(path, entry, is_keyed)[1]
-                answer = (entry.version, answer) if has_versions else answer
-                found.append(_operation(path, invocation, is_keyed, called, answer, position))
-            elif entry.type != "fail":  # an invocation means that the process has died without a word
-                found.append(_operation(path, invocation, is_keyed, called))
+                response = True if entry.function == "cas" else _key_and_value(path, entry, is_keyed)[1]
+                if has_versions:
+                    response = entry.version, response
+                operations.append(_operation(path, invocation, is_keyed, called, response, position))
+            elif entry.type != "fail":  # This is :info, or a new invocation by a process that has crashed.
+                operations.append(_operation(path, invocation, is_keyed, called))
         elif entry.type in ("ok", "fail"):
             raise InvalidInput(path, entry.line, f"expected an invocation by process {entry.process} before its completion")
         if entry.type == "invoke":
             pending[entry.process] = entry, position
-    return found + [_operation(path, invocation, is_keyed, called) for invocation, called in pending.values()]
+    return operations + [_operation(path, invocation, is_keyed, called) for invocation, called in pending.values()]
 
 
 def _with_exact_value(entry: Entry) -> Entry:
-    """The entry with a value that is compared as in EDN. The functions within a transaction stay names."""
+    """Return the entry with a value that is compared as in EDN. The functions within a transaction stay names."""
     if entry.function == "txn" and isinstance(entry.value, tuple):
-        steps = ((*each[:1], *exact(each[1:])) if isinstance(each, tuple) else each for each in entry.value)
+        steps = ((*step[:1], *exact(step[1:])) if isinstance(step, tuple) else step for step in entry.value)
         return entry._replace(value=tuple(steps))
     return entry._replace(value=exact(entry.value))
 
 
 def _require_same_arguments(path: str, invocation: Entry, completion: Entry, is_keyed: bool) -> None:
     """Raise InvalidInput if a completion names other keys or written values than its invocation. It may omit a value."""
-    (key, sent), (other_key, repeated) = (_key_and_value(path, each, is_keyed) for each in (invocation, completion))
+    key, sent = _key_and_value(path, invocation, is_keyed)
+    other_key, repeated = _key_and_value(path, completion, is_keyed)
     if invocation.function == "txn":
         is_same = _without_reads(sent) == _without_reads(repeated)
     else:
         accepted = (sent, None, exact(True)) if invocation.function == "cas" else (sent, None)
         is_same = invocation.function not in WRITES or repeated in accepted
     if key != other_key or not is_same:
-        expected, got = (shortened(shown(each.value)) for each in (invocation, completion))
+        expected = shortened(shown(invocation.value))
+        got = shortened(shown(completion.value))
         problem = f":value: expected the completion of :{invocation.function} {expected} (line {invocation.line}), got {got}"
         raise InvalidInput(path, completion.line, problem)
 
 
 def _without_reads(steps: Any) -> Any:
-    """A transaction without the values that it has read."""
+    """Return a transaction without the values that it has read."""
     if not isinstance(steps, tuple):
         return steps
-    return [each[:2] if isinstance(each, tuple) and each[:1] == ("r",) else each for each in steps]
+    return [step[:2] if isinstance(step, tuple) and step[:1] == ("r",) else step for step in steps]
 
 
 def is_pair(value: Any) -> bool:
-    """Whether the value is a vector of two."""
+    """Return whether the value is a vector of two."""
     return isinstance(value, tuple) and len(value) == 2
 
 
 def _is_keyed(entry: Entry) -> bool:
-    """Whether values are pairs of a key and a value: an invoked read has no value yet."""
+    """Return whether this entry proves that the history is keyed: it invokes a read with `[key nil]`."""
     return entry.type == "invoke" and entry.function in READS and is_pair(entry.value) and entry.value[1] is None
 
 
 def _are_all_keyed(entries: Sequence[Entry]) -> bool:
-    """Whether every invocation has the form `[key value]`, which decides where no read shows it."""
-    return all(
-        is_pair(each.value)
-        and not isinstance(each.value[0], tuple)
-        and (each.function != "cas" or (each.value[0] is not None and is_pair(each.value[1])))
-        for each in entries
-        if each.type == "invoke"
-    )
+    """Return whether every invocation has the form `[key value]`. This decides if no read does."""
+    for entry in entries:
+        if entry.type != "invoke":
+            continue
+        if not is_pair(entry.value) or isinstance(entry.value[0], tuple):
+            return False
+        # A plain cas is a pair, too: `[old new]`. A keyed one is `[key [old new]]`.
+        if entry.function == "cas" and (entry.value[0] is None or not is_pair(entry.value[1])):
+            return False
+    return True
 
 
 def _has_key_as_argument(entry: Entry) -> bool:
-    """Whether an update names a key. If values are no pairs otherwise, that of an invoked read is a key, too, and no result."""
+    """Return whether an update has a key as an extra argument. The value of an invoked read is then a key, too."""
     count = len(entry.value) if isinstance(entry.value, tuple) else 1
     return entry.type == "invoke" and (entry.function, count) in (("write", 2), ("cas", 3), ("delete", 1))
 
 
 def _without_result(path: str, entry: Entry, is_keyed: bool) -> Entry:
-    """The entry without the result that Knossos copies into the invocation of a read."""
+    """Return the entry without the result that Knossos copies into the invocation of a read."""
     if entry.type != "invoke" or (is_keyed and not is_pair(entry.value)):
         return entry
     key, value = _key_and_value(path, entry, is_keyed)
@@ -224,17 +233,21 @@ def _key_and_value(path: str, entry: Entry, is_keyed: bool) -> tuple[tuple[Any, 
     return (entry.value[0],), entry.value[1]
 
 
-def _operation(path: str, entry: Entry, is_keyed: bool, called: int, answer: Any = UNKNOWN, end: float = NEVER) -> Operation:
+def _operation(path: str, entry: Entry, is_keyed: bool, called: int, response: Any = UNKNOWN, end: float = NEVER) -> Operation:
     key, value = _key_and_value(path, entry, is_keyed)
-    arguments = value if isinstance(value, tuple) else () if value is None else (value,)
-    return Operation(entry.process, (entry.function, *key, *arguments), answer, called, end, entry.line)
+    arguments = value
+    if value is None:
+        arguments = ()
+    elif not isinstance(value, tuple):
+        arguments = (value,)
+    return Operation(entry.process, (entry.function, *key, *arguments), response, called, end, entry.line)
 
 
 def model_of(path: str, history: History, entries: Sequence[Entry]) -> Model:
-    """The model that takes the history's operations. Raises InvalidInput, with the first that none takes, if there is none."""
+    """Return the built-in model that fits the history. Raises InvalidInput, with the first operation that fits none."""
     model = model_for(history)
     if model is None:
-        wrong = next((each for each in history if model_for([each]) is None), history[-1])
+        wrong = next((operation for operation in history if model_for([operation]) is None), history[-1])
         known = ", ".join(MODELS)
         problem = f"expected operations of one of the models {known}, got {entries[int(wrong.call)]}; --model names another"
         raise InvalidInput(path, wrong.line, problem)
@@ -242,7 +255,7 @@ def model_of(path: str, history: History, entries: Sequence[Entry]) -> Model:
 
 
 def text_of(path: str, blocks: Iterable[bytes]) -> str:
-    """The text of a file, which is read as a whole."""
+    """Return the whole text of a file. Raises InvalidInput unless it is UTF-8."""
     data = b"".join(blocks)
     try:
         return data.decode()

@@ -1,4 +1,9 @@
-"""Client histories: logs of Jepsen as porcupine's tests have them, histories in EDN and JSON, and store folders."""
+"""The formats of Jepsen-style client histories that `kubeproof check` accepts, each with its recognizer and its reader.
+
+These are Jepsen's text logs as porcupine's tests have them, histories in EDN and JSON, and the store folders of whole tests.
+Each can be bound to a model that the user names (`with_model`). Readers and checker are imported on demand, so that recognizing
+a file does not load them.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +80,7 @@ def _is_indented_edn(block: bytes) -> bool:
 
 
 def _is_json(start: bytes) -> bool:
-    """Whether a line, or the start of a file, begins with an entry."""
+    """Return whether a line, or the first block of a file, starts with an entry."""
     if b'"invoke"' not in start or b'"process"' not in start:
         return False
     try:

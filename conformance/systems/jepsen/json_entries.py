@@ -1,4 +1,8 @@
-"""Histories in JSON, as elle-cli reads them: an object for each entry, in an array or one after the other."""
+"""Reads Jepsen histories in JSON, as elle-cli accepts them: one object per entry, in an array or one after the other.
+
+An entry looks like `{"process": 0, "type": "invoke", "f": "write", "value": 3}`. It is converted to the values that the same
+history has in EDN, so that entries.py handles both formats alike.
+"""
 
 from __future__ import annotations
 
@@ -14,12 +18,12 @@ _BETWEEN = re.compile(r"[\s,]*")
 
 
 def json_entries(path: str, text: str) -> Iterator[Entry]:
-    """The entries of a history in JSON. Those of the nemesis are skipped."""
+    """Yield the entries of a history in JSON. Those of the nemesis, which injects faults, are skipped."""
     return entries_of(path, text, _read(text))
 
 
 def _read(text: str) -> Iterator[tuple[int, Any]]:
-    """The values with their positions, as the same history in EDN has them."""
+    """Yield the top-level values with their positions, in the form that the EDN parser gives them."""
     decoder = json.JSONDecoder()
     at = 0
     is_in_array = False
@@ -37,7 +41,8 @@ def _read(text: str) -> Iterator[tuple[int, Any]]:
             raise NotEdn(f"expected JSON: {getattr(error, 'msg', error)}", getattr(error, "pos", at)) from error
         if isinstance(value, Map):
             names = [name for name in ("type", "f") if isinstance(value.get(name), str)]
-            names += ["process"] if value.get("process") == "nemesis" else []
+            if value.get("process") == "nemesis":
+                names.append("process")
             value.update({name: Keyword(value[name]) for name in names})
         yield at, value
         at = end
@@ -54,7 +59,7 @@ def _as_edn(value: Any, depth: int) -> Any:
     if depth > MOST_NESTED:
         raise RecursionError
     if isinstance(value, list):
-        return tuple(_as_edn(each, depth + 1) for each in value)
+        return tuple(_as_edn(item, depth + 1) for item in value)
     if isinstance(value, dict):
-        return Map((name, _as_edn(each, depth + 1)) for name, each in value.items())
+        return Map((name, _as_edn(item, depth + 1)) for name, item in value.items())
     return value

@@ -1,4 +1,7 @@
-"""The folders in which Jepsen and Maelstrom store their tests: `store/NAME/TIME/history.edn`."""
+"""Finds the histories in the folders where Jepsen and Maelstrom store their tests: `store/NAME/TIME/history.edn`.
+
+`kubeproof check` can therefore be given one test, all runs of a test, or the whole store.
+"""
 
 from __future__ import annotations
 
@@ -8,17 +11,20 @@ NAMES = ("history.edn", "history.edn.gz", "history.json", "history.json.gz")
 
 
 def histories_in(folder: Path) -> list[Path]:
-    """The history of a test, or those of all tests in a store. Links such as `latest` add none that is there already.
+    """Return the history of a test, or those of all tests in a store. Links such as `latest` add no duplicates.
 
-    A test's own subfolders, such as `independent`, only repeat parts of its history.
+    A test's own subfolders, such as `independent`, only repeat parts of its history, and are skipped.
     """
     if own := _history_of(folder):
         return [own]
-    if any(each.is_file() for each in folder.glob("[!.]*")):  # a store has only folders, so these are other recordings
+    if any(path.is_file() for path in folder.glob("[!.]*")):  # a store has only folders, so these are other recordings
         return []
     found: dict[Path, Path] = {}
     for child in sorted(folder.glob("[!.]*"), key=_links_last):
-        for test in [child] if _history_of(child) else sorted(child.glob("[!.]*"), key=_links_last):
+        tests = [child]
+        if not _history_of(child):
+            tests = sorted(child.glob("[!.]*"), key=_links_last)
+        for test in tests:
             if history := _history_of(test):
                 found.setdefault(history.resolve(), history)
     return [*found.values()]
@@ -29,4 +35,4 @@ def _links_last(path: Path) -> tuple[bool, Path]:
 
 
 def _history_of(test: Path) -> Path | None:
-    return next((each for name in NAMES for each in test.glob(name) if each.is_file()), None)
+    return next((path for name in NAMES for path in test.glob(name) if path.is_file()), None)

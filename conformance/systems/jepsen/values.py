@@ -1,4 +1,8 @@
-"""Values that are equal exactly if they are equal in EDN. In Python, `true`, `1` and `1.0` are equal, as are `:a` and `"a"`."""
+"""Makes the values of a Jepsen history compare as they do in EDN, its notation.
+
+Once parsed into Python, `true`, `1` and `1.0` are equal, as are `:a` and `"a"`, while a set depends on its order. A register
+that returns `1` after a write of `true` would then pass as linearizable. So entries.py wraps such values before the check.
+"""
 
 from __future__ import annotations
 
@@ -20,14 +24,14 @@ class Literal:
 
 
 def exact(value: Any) -> Any:
-    """The value with a Literal for each part that Python would confuse with another."""
+    """Return the value with a Literal for each part that Python would confuse with another."""
     match value:
         case bool() | float() | Keyword() | Symbol():
             return Literal(shown(value))
         case Set():
-            return Literal(f"#{{{' '.join(sorted(shown(exact(each)) for each in value))}}}")
+            return Literal(f"#{{{' '.join(sorted(shown(exact(item)) for item in value))}}}")
         case tuple():
             return tuple(map(exact, value))
         case Map():
-            return Map((exact(key), exact(each)) for key, each in value.items())
+            return Map((exact(key), exact(item)) for key, item in value.items())
     return value

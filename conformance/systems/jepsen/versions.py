@@ -1,4 +1,8 @@
-"""The values of jepsen-io/etcd's register: `[key [version value]]`, or `[version value]` if there is one register."""
+"""Recognizes and unpacks the histories of jepsen-io/etcd's register workload, whose values include the version of the key.
+
+A value there is `[key [version value]]`, or `[version value]` if there is only one register. The version is moved to a field of
+the entry, so that entries.py can pair them like those of any keyed history, for the model in histories/versioned_register.py.
+"""
 
 from __future__ import annotations
 
@@ -10,24 +14,24 @@ from kubeproof.conformance.systems.jepsen.entries import Entry, is_pair
 
 
 def is_versioned(entries: Sequence[Entry]) -> bool:
-    """Whether all invocations have a place for a version, and one leaves it open."""
-    invocations = [each for each in entries if each.type == "invoke"]
-    if not all(is_pair(each.value) for each in invocations):
+    """Return whether all invocations have a slot for a version, and at least one has nil there."""
+    invocations = [entry for entry in entries if entry.type == "invoke"]
+    if not all(is_pair(entry.value) for entry in invocations):
         return False
     has_keys = _has_keys(entries)
-    values = [(each.function, each.value[1] if has_keys else each.value) for each in invocations]
-    values = [each for each in values if each != ("read", None)]
-    return all(_has_version(*each) for each in values) and any(value[0] is None for _, value in values)
+    values = [(entry.function, entry.value[1] if has_keys else entry.value) for entry in invocations]
+    values = [call for call in values if call != ("read", None)]
+    return all(_has_version(*call) for call in values) and any(value[0] is None for _, value in values)
 
 
 def with_versions(path: str, entries: Sequence[Entry]) -> list[Entry]:
-    """The entries with values `[key value]`, and their versions apart. A single register gets the key nil."""
+    """Return the entries with the values `[key value]`, and their versions apart. A single register gets the key nil."""
     has_keys = _has_keys(entries)
-    return [_with_version(path, each, has_keys) if each.type in ("invoke", "ok") else each for each in entries]
+    return [_with_version(path, entry, has_keys) if entry.type in ("invoke", "ok") else entry for entry in entries]
 
 
 def _has_keys(entries: Sequence[Entry]) -> bool:
-    return any(each.type == "invoke" and is_pair(each.value) and each.value[0] is not None for each in entries)
+    return any(entry.type == "invoke" and is_pair(entry.value) and entry.value[0] is not None for entry in entries)
 
 
 def _has_version(function: str, value: Any) -> bool:

@@ -1,7 +1,8 @@
-"""Monitored executions as a state space, with a branch for each seed.
+"""Presents the monitored random tests of this package as a model, so that `kubeproof explore` can run and report them.
 
-An execution that keeps all rules is one transition. One that violates a rule has a transition for each of its steps, which the
-counterexample then lists.
+The state space is a tree with one branch for each seed. An execution that violates no rule is a single transition. One that
+violates a rule has a transition for each of its steps, which the counterexample then lists. Each rule becomes an invariant, and
+also a witness that requires it to have been checked at least once.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ STEPS = "steps"
 
 
 class Subject(NamedTuple):
-    """`start` returns the function that takes a random step."""
+    """A system under test. `start` sets up an execution, and returns the function that takes one random step."""
 
     start: Callable[[Monitor, Stream], Callable[[], None]]
     rules: Sequence[Rule]
@@ -38,7 +39,7 @@ SUBJECTS = {
 
 
 class Position(NamedTuple):
-    """The state after so many transitions of a seed's execution, with what the last one has done, reached and violated."""
+    """A point in the execution of a seed, with what the last transition has done, reached and violated."""
 
     seed: int = 0
     transitions: int = 0
@@ -57,7 +58,7 @@ class Move(NamedTuple):
 
 
 class Executions:
-    """The system. Its one component is the whole subject."""
+    """The system that the explorer sees. It has a single component, whose state is a `Position`."""
 
     def __init__(self, subject: Subject, seeds: int, steps: int) -> None:
         self._subject = subject
@@ -110,7 +111,7 @@ class Executions:
                 step()
         except Violated as violation:
             *before, last = monitor.steps
-            path = [Position(seed, number, each) for number, each in enumerate(before, 1)]
+            path = [Position(seed, number, narrated) for number, narrated in enumerate(before, 1)]
             last = last._replace(sentence=f"{last.sentence}: {violation}")
             return [*path, Position(seed, len(path) + 1, last, violated=violation.rule.id)]
         whole = Narrated("environment", f"seed {seed} keeps all rules for {self._steps} steps")
@@ -118,7 +119,7 @@ class Executions:
 
 
 def model(subject: str = "etcd-cluster", seeds: int = 1, steps: int = 1000) -> Model:
-    """Build the model of the executions of a subject with the first so many `seeds`, each of which takes so many `steps`."""
+    """Build the model of a subject's executions for the seeds from 1 to `seeds`, each with this many `steps`."""
     chosen = SUBJECTS[subject]
     tested = [Rule(rule.id, f"A step could have violated {rule.id}.") for rule in chosen.rules]
     return Model(
@@ -128,7 +129,7 @@ def model(subject: str = "etcd-cluster", seeds: int = 1, steps: int = 1000) -> M
         always=tuple(map(_never_violated, chosen.rules)),
         sometimes=(
             *(_reached(rule, f"{rule.id}_is_tested") for rule in tested),
-            *(_reached(each, each.id) for each in chosen.situations),
+            *(_reached(situation, situation.id) for situation in chosen.situations),
         ),
         describe=lambda state: str(state.last.sentence),
         narrate=_narrate,
@@ -147,7 +148,7 @@ def _reached(rule: Rule, name: str) -> Property:
 
 def _narrate(path: Sequence[tuple[Any, Action]]) -> list[Narrated]:
     positions: list[Any] = [action.taken[0].step.state for _, action in path]
-    return [each.last for each in positions]
+    return [position.last for position in positions]
 
 
 vars(model)["sizes_max"] = dict.fromkeys((SEEDS, STEPS), 100_000)

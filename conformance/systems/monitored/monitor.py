@@ -1,4 +1,9 @@
-"""The monitor of an execution: it records the steps, and ends the execution at the first violation of a rule."""
+"""The assertions and the step log of a monitored random test.
+
+A driver, such as etcd/cluster.py, announces each step with `step`, and checks named rules with `require` and `expect`. The
+first violation ends the execution, and the logged steps are its counterexample. The monitor also notes which rules were checked
+and which situations occurred, so that model.py can reject a vacuous pass.
+"""
 
 from __future__ import annotations
 
@@ -23,14 +28,14 @@ class Violated(Exception):
 
 
 class Monitor:
-    """`reached` has the rules that were checked and the situations that have occurred."""
+    """The monitor of one execution. `reached` has the rules that were checked and the situations that have occurred."""
 
     def __init__(self) -> None:
         self.steps: list[Narrated] = []
         self.reached: set[Rule] = set()
 
     def step(self, actor: str, what: str) -> None:
-        """Record the step that begins."""
+        """Record the start of a step."""
         self.steps.append(Narrated(actor, f"{actor} {what}"))
 
     def require(self, rule: Rule, holds: object, reason: str) -> None:
@@ -39,11 +44,11 @@ class Monitor:
         if not holds:
             raise Violated(rule, reason)
 
-    def expect(self, rule: Rule, what: str, seen: object, expected: object) -> None:
+    def expect(self, rule: Rule, what: str, got: object, expected: object) -> None:
         """Raise Violated unless the values are equal."""
         self.reached.add(rule)
-        if seen != expected:
-            raise Violated(rule, f"{what}: expected {expected!r}, got {seen!r}")
+        if got != expected:
+            raise Violated(rule, f"{what}: expected {expected!r}, got {got!r}")
 
     def witness(self, situation: Rule, occurs: object = True) -> None:
         """Record a situation if it occurs."""

@@ -1,4 +1,8 @@
-"""Recordings of etcd servers: requests and answers."""
+"""Registers the format `etcd-answers` with `kubeproof check`.
+
+Such a file has a sequence of requests to one real etcd server, with its responses. They are replayed on the reference store and
+compared (answers/). The checker is imported only when such a file is found.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ def _open_answers(path: str, blocks: Iterator[bytes], limits: Limits) -> tuple[R
 
 
 class _FirstLine(msgspec.Struct):
-    """The head of a recording, or a case."""
+    """The fields by which the first line is recognized: that of a header, or that of a test case."""
 
     meta: msgspec.Raw = msgspec.Raw()
     case: msgspec.Raw = msgspec.Raw()

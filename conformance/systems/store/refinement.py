@@ -1,9 +1,12 @@
-"""Maps the local states and steps of a member's store to models/mvcc.py.
+"""The refinement mapping from the explored store (model/) to its specification, models/mvcc.py.
 
-The specification describes one store, so each member is mapped to one, with its complete state: the records in memory and on disk
-come from its backend, its revisions from its server, and the changes from the independent history of its log
-(systems/store/model/history.py). Relations that are needed only within a step are left open: compares, and the records that the
-index says to keep.
+It translates each state of a member into the specification's relations, and names the actions that each step should amount to:
+applying a put, for example, is `txn_begin`, `txn_put` and `txn_end`. conformance/refinement then checks that they do.
+
+The specification describes one store, so each member is mapped to one, with its complete state: the records in memory and on
+disk come from its backend, its revisions from its server, and the changes from the independent history of its log
+(model/history.py). Relations that are needed only within a step are left open: compares, and the records that the index says to
+keep.
 """
 
 from __future__ import annotations
@@ -58,12 +61,12 @@ Records = Mapping[tuple[int, bytes], KeyValue]
 
 
 def leaves_out(model: Model) -> list[str]:
-    """Why a model cannot be checked; empty if it can."""
+    """Return why a model cannot be checked, or an empty list if it can."""
     return [] if isinstance(model.system, StoreSystem) else ["other systems than store"]
 
 
 def world(model: Model) -> World:
-    """A revision for each possible transaction, and one that is never reached."""
+    """Return the universes, with a revision for each possible transaction, and one that is never reached."""
     revisions = range(REVISION_0, REVISION_0 + (model.budgets[PROPOSALS] or 0) + 2)
     return World(
         universes={spec.Key: KEYS, spec.Value: [VALUE], spec.Revision: revisions, spec.Version: revisions},
@@ -73,12 +76,12 @@ def world(model: Model) -> World:
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """The steps of members. The log itself has no counterpart in the specification."""
+    """Translate the steps of members. The log itself has no counterpart in the specification."""
     assert isinstance(model.system, StoreSystem)
     common = world(model)
     mapped = Map(model.system.members)
-    first = [First(mapped.known(each), frozenset()) for each in model.system.initial() if isinstance(each, Member)]
-    return Reading(common, first, [each for each in taken if isinstance(each[1], Member)], mapped.abstract)
+    first = [First(mapped.known(state), frozenset()) for state in model.system.initial() if isinstance(state, Member)]
+    return Reading(common, first, [step for step in taken if isinstance(step[1], Member)], mapped.abstract)
 
 
 class Map:
@@ -90,12 +93,12 @@ class Map:
         self.known = known.once(known_of)
 
     def abstract(self, taken: Transition) -> Abstract:
-        """The step in terms of the specification. An internal step of the log has no effect on members."""
-        component, before, happens, step = taken
+        """Return a step in the terms of the specification. An internal step of the log has no effect on members."""
+        component, before, trigger, step = taken
         after = step.state
         if not isinstance(before, Member) or not isinstance(after, Member):
             return NOTHING
-        cause = happens.body if isinstance(happens, Message) else happens
+        cause = trigger.body if isinstance(trigger, Message) else trigger
         assert isinstance(cause, Entry | Event)
         calls = tuple(self._calls(self.members[component], before, cause, after))
         return Abstract(
@@ -109,13 +112,13 @@ class Map:
     # ---- steps
 
     def _calls(self, member: MemberComponent, before: Member, cause: Entry | Event, after: Member) -> Iterator[Proposal]:
-        """The actions that a step may refine, in order."""
+        """Yield the actions that a step should refine, in order."""
         if isinstance(cause, Entry):
             yield from _applied(before, cause.request, after)
         elif cause.name == REPLAY.name:
-            made = history(before.log[: before.applied + 1]).revision
-            if made > history(before.log[: before.applied]).revision:
-                yield "replay", {"r": made}
+            revision = history(before.log[: before.applied + 1]).revision
+            if revision > history(before.log[: before.applied]).revision:
+                yield "replay", {"r": revision}
         elif cause.name == COMMIT.name:
             yield "backend_commit", {}
         elif cause.name == REMOVE.name:
@@ -128,7 +131,7 @@ class Map:
             yield from self._reads(member, before)
 
     def _reads(self, member: MemberComponent, state: Member) -> Iterator[Proposal]:
-        """All reads that succeed. The event gives only its name here, and no read changes the state."""
+        """Yield all reads that succeed. The explorer has kept only the event's name, and no read changes the state."""
         store = member.server(state).store
         for revision in range(max(state.server.compact_revision, REVISION_0), state.server.revision + 1):
             for key in KEYS:
@@ -136,24 +139,24 @@ class Map:
                     found = store.range(key, None, revision).kvs
                 except StorePanic:
                     return
-                at = {"r": revision, "k": key}
+                arguments = {"r": revision, "k": key}
                 if found:
-                    yield "read", {**at, "p": found[0].mod_revision}
+                    yield "read", {**arguments, "p": found[0].mod_revision}
                 else:
-                    yield "read_nothing", {**at, "p": newest(state, key, revision)}
+                    yield "read_nothing", {**arguments, "p": newest(state, key, revision)}
 
 
 # ---- states
 
 
 def known_of(state: Member) -> Known:
-    """The facts about a member."""
+    """Return the state of the specification that a member stands for."""
     known = Known()
     server = state.server
-    made = history(state.log)
+    expected = history(state.log)
     written = records(server.written)
     committed = records(server.committed)
-    changes = {(revision[0], record.key): record for revision, record in made.changes}
+    changes = {(revision[0], record.key): record for revision, record in expected.changes}
     for relation, tuples in (
         (spec.record, written),
         (spec.stored_record, committed),
@@ -165,14 +168,14 @@ def known_of(state: Member) -> Known:
     for (revision, key), record in {**changes, **written}.items():
         _map_contents(known, revision, key, record)
     index = dict(server.committed.meta).get(CONSISTENT_INDEX, 0)
-    for symbol, at in (
+    for symbol, value in (
         (spec.current_revision, server.revision),
         (spec.compact_revision, max(server.compact_revision, REVISION_0)),
         (spec.applied_revision, history(state.log[: state.applied]).revision),
         (spec.stored_revision, history(state.log[:index]).revision),
-        (spec.last_revision, made.revision),
+        (spec.last_revision, expected.revision),
     ):
-        known.assign(symbol, (), at)
+        known.assign(symbol, (), value)
     return known
 
 
@@ -185,17 +188,17 @@ def _map_contents(known: Known, revision: int, key: bytes, record: KeyValue) -> 
 
 
 def records(backend: Committed) -> Records:
-    """Records by main revision and key."""
+    """Return the records by main revision and key."""
     return {(main, record.key): record for (main, _), record in backend.key}
 
 
 def newest(state: Member, key: bytes, revision: int) -> int:
-    """The revision of a key's newest record up to `revision`; REVISION_0 if there is none."""
-    return max((main for main, each in records(state.server.written) if each == key and main <= revision), default=REVISION_0)
+    """Return the revision of a key's latest record up to `revision`, or REVISION_0 if there is none."""
+    return max((main for main, stored in records(state.server.written) if stored == key and main <= revision), default=REVISION_0)
 
 
 def _applied(before: Member, request: Request, after: Member) -> Iterator[Proposal]:
-    """The actions of an entry that is applied for the first time."""
+    """Yield the actions of an entry that is applied for the first time."""
     if after.panic:
         return
     if isinstance(request, CompactionRequest):
@@ -206,51 +209,51 @@ def _applied(before: Member, request: Request, after: Member) -> Iterator[Propos
 
 
 def _transaction(before: Member, request: Request, after: Member) -> Iterator[Proposal]:
-    """The actions of a transaction, derived from the records that it has written."""
+    """Yield the actions of a transaction, derived from the records that it has written."""
     revision = before.server.revision + 1
     yield "txn_begin", {"r": revision}
     yield from _compares(before, request, revision)
-    made = [record for (main, _), record in after.server.written.key if main == revision]
-    there = contents(history(before.log).changes)
-    for record in made:
-        at = {"k": record.key, "p": newest(before, record.key, revision), "r": revision}
+    written = [record for (main, _), record in after.server.written.key if main == revision]
+    existing = contents(history(before.log).changes)
+    for record in written:
+        arguments = {"k": record.key, "p": newest(before, record.key, revision), "r": revision}
         if is_tombstone(record):
-            yield "txn_delete", at
-        elif record.key in there:
-            was = there[record.key]
-            yield "txn_put", {**at, "v": record.value, "c": was.create_revision, "w": was.version + 1}
+            yield "txn_delete", arguments
+        elif record.key in existing:
+            previous = existing[record.key]
+            yield "txn_put", {**arguments, "v": record.value, "c": previous.create_revision, "w": previous.version + 1}
         else:
-            yield "txn_put_new", {**at, "v": record.value}
-    yield "txn_end" if made else "txn_end_unchanged", {"r": revision}
+            yield "txn_put_new", {**arguments, "v": record.value}
+    yield "txn_end" if written else "txn_end_unchanged", {"r": revision}
 
 
 def _compares(before: Member, request: Request, revision: int) -> Iterator[Proposal]:
-    """The compares of a transaction, if all of them succeed."""
+    """Yield the compares of a transaction, if all of them succeed."""
     if not isinstance(request, TxnRequest) or not holds(history(before.log), request):
         return
-    for each in request.compare:
-        at = {"k": each.key, "p": newest(before, each.key, revision), "r": revision}
-        yield "txn_compare" if each.mod_revision else "txn_compare_absent", at
+    for compare in request.compare:
+        arguments = {"k": compare.key, "p": newest(before, compare.key, revision), "r": revision}
+        yield "txn_compare" if compare.mod_revision else "txn_compare_absent", arguments
 
 
 def _removed(before: Member, after: Member) -> Iterator[Proposal]:
-    """The actions that remove compacted records, each with the record that is kept. A full batch is committed."""
-    left = dict(after.server.written.key)
+    """Yield the actions that remove compacted records, each with the record that is kept. A full batch is committed."""
+    remaining = dict(after.server.written.key)
     for revision, record in before.server.written.key:
-        if revision not in left:
-            stays = newest(before, record.key, before.server.compact_revision)
-            yield "compact_index", {"k": record.key, "p": stays}
-            if revision[0] == stays:
-                yield "compact_remove_tombstone", {"k": record.key, "p": stays}
+        if revision not in remaining:
+            kept_revision = newest(before, record.key, before.server.compact_revision)
+            yield "compact_index", {"k": record.key, "p": kept_revision}
+            if revision[0] == kept_revision:
+                yield "compact_remove_tombstone", {"k": record.key, "p": kept_revision}
             else:
-                yield "compact_remove", {"r": revision[0], "k": record.key, "p": stays}
+                yield "compact_remove", {"r": revision[0], "k": record.key, "p": kept_revision}
     if before.server.committed != after.server.committed:
         yield "backend_commit", {}
 
 
 def _told(calls: Iterable[Proposal], state: Member) -> Facts:
-    """The facts that readers learn."""
-    found = {(spec.read_found, (each["r"], each["k"], each["p"])) for name, each in calls if name == "read"}
+    """Return the facts that readers learn from these actions."""
+    found = {(spec.read_found, (args["r"], args["k"], args["p"])) for name, args in calls if name == "read"}
     revision = {(spec.told_revision, (state.server.revision,)) for name, _ in calls if name == "tell_revision"}
     return frozenset(found | revision)
 

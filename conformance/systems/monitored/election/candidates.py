@@ -1,4 +1,9 @@
-"""The candidates of the control plane, whose lock is a Lease object. The API server is slow, fails, and throttles."""
+"""A randomized test of the leader election that the reference's control-plane components use (impl/client/candidate.py).
+
+Two candidates with kube-controller-manager's default timing compete for a Lease, through HTTP requests to an API server that is
+slow, fails and throttles. Their clocks are independent, they get SIGTERM, and the Lease is sometimes deleted. The rules
+(rules.py) are checked after every step: for example, a candidate may not write once its lease can have expired.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +21,7 @@ from kubeproof.impl.sim.streams import Stream
 RULES = rules.REGISTER, rules.TAKEOVER, rules.RECORD, rules.ACQUIRED, rules.DEADLINE, rules.FRESH
 SITUATIONS = rules.A_TAKEOVER, rules.A_LATE_RESPONSE, rules.A_DELETION
 PER_S = 4
-"""The steps of the clocks in a second."""
+"""The resolution of the clocks."""
 TIMES = Options(lease_duration=15 * PER_S, renew_deadline=10 * PER_S, retry_period=2 * PER_S, release_only_own=True)
 """The defaults of kube-controller-manager's --leader-elect flags."""
 TIMEOUT = 5 * PER_S
@@ -40,7 +45,7 @@ class Exchange(NamedTuple):
 
 
 class Process:
-    """A candidate, with the rules for each of its steps. Its clock does not begin at 0, and its wall clock is wrong."""
+    """A candidate with the checks of each of its steps. Its clock does not start at 0, and its wall clock is skewed."""
 
     def __init__(self, monitor: Monitor, stream: Stream, lease: Lease, identity: str) -> None:
         self.knowledge = Knowledge(monitor, lease, identity, TIMES)
@@ -58,13 +63,14 @@ class Process:
         return self.knowledge.now / PER_S, self.knowledge.now / PER_S + self._skew_s
 
     def receive(self, exchange: Exchange, response: Response | None) -> list[Exchange]:
-        """Take the response to a request: that of the Lease, or a failure."""
+        """Deliver the response to a request, or a failure. Returns the requests that the candidate sends next."""
         self._monitor.step(self.candidate.identity, f"gets {response and response.code} for its {exchange.request.verb.value}")
         is_awaited = self.awaited is not None and self.awaited.number == exchange.number
         holds = False
         if exchange.response is not None:
             has_written = exchange.request.record is not None and exchange.response.outcome is Outcome.OK
-            self._written = max(self._written, exchange.sent * has_written)
+            if has_written:
+                self._written = max(self._written, exchange.sent)
             self._monitor.witness(rules.A_LATE_RESPONSE, has_written and self.awaited and not is_awaited)
             holds = is_awaited and self.knowledge.learn(exchange.request, exchange.response)
         if is_awaited:
@@ -72,18 +78,19 @@ class Process:
         return self.sends(self.candidate.receive(exchange.number, response, *self.times), holds=holds)
 
     def sends(self, calls: list[Call], *, holds: bool = False) -> list[Exchange]:
-        """Check the end of a step, in which the candidate may have learned that it `holds` the lease."""
+        """Check a step, in which the candidate may have learned that it `holds` the lease. Returns the requests that it sends."""
         candidate = self.candidate
         now = self.knowledge.now
         exchanges = [Exchange(self, call.number, _request(candidate.identity, call), now) for call in calls]
-        for each in exchanges:
-            self.knowledge.check_write(each.request)
-            self.awaited = each
+        for exchange in exchanges:
+            self.knowledge.check_write(exchange.request)
+            self.awaited = exchange
         if self.awaited is not None and now - self.awaited.sent >= TIMEOUT:
             self.awaited = None
         if candidate.leads:
             self._monitor.require(rules.ACQUIRED, self._led or holds, "it leads without a successful write")
             self.knowledge.check_deadline()
+        # A leader must not write from the earliest expiry of its last successful write on, and any other candidate not now.
         expiry_s = (self._written + TIMES.lease_duration) / PER_S if candidate.leads else self.times[0]
         self._monitor.require(rules.FRESH, not candidate.may_write(expiry_s), f"it may still write at {expiry_s} s")
         self._led = candidate.leads
@@ -100,6 +107,7 @@ class Candidates:
         self._processes: dict[str, Process] = {}
         self._exchanges: list[Exchange] = []
         self._haste = stream.choose((0.5, 0.7, 0.9))
+        """The probability that a step transmits a message if one is in flight."""
 
     def step(self) -> None:
         """Take a random step."""
@@ -139,7 +147,7 @@ class Candidates:
 
 
 def _request(identity: str, call: Call) -> Request:
-    """Read a request as the API server does. Its times are left out, since no decision may depend on them."""
+    """Parse a request as the API server does. Its timestamps are omitted, since no decision may depend on them."""
     if not call.request.body:
         return Request(identity, call.number, VERBS[call.request.method])
     lease = json.loads(call.request.body)

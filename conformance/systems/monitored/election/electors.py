@@ -1,4 +1,12 @@
-"""Electors with random options and independent clocks. Requests and responses are late or lost, and the Lease is deleted."""
+"""A randomized test of the reference's version of client-go's LeaderElector (impl/election), across all of its options.
+
+Two or three electors with random options and independent clocks compete for a Lease. Requests and responses are delayed or
+lost, processes crash or are cancelled, and the Lease is sometimes deleted. `Electors` chooses the steps, and `Process` checks
+the rules (rules.py) after each.
+
+An elector is *guarded* while the context of its OnStartedLeading callback is not cancelled, and *working* while the work that
+this has started still runs.
+"""
 
 from __future__ import annotations
 
@@ -83,12 +91,15 @@ class Process:
                 monitor.require(rules.ACQUIRED, step == (before, ()), "the response to an abandoned request has an effect")
             elif self.knowledge.learn(request, event):
                 acquired = event.resource_version
-        calls = [Call(self, each) for each in outputs if isinstance(each, Request)]
+        calls = [Call(self, output) for output in outputs if isinstance(output, Request)]
         for call in calls:
             self.knowledge.check_write(call.request)
             self._check_write(call.request, before)
-        self.awaited = calls[-1].request if calls else self.awaited if self.state.request else None
-        self._check_context(before, event, [each.kind for each in outputs if isinstance(each, Callback)])
+        if calls:
+            self.awaited = calls[-1].request
+        elif not self.state.request:
+            self.awaited = None
+        self._check_context(before, event, [output.kind for output in outputs if isinstance(output, Callback)])
         self._check_leader(before, acquired)
         return calls
 
@@ -116,15 +127,15 @@ class Process:
         if event is Signal.CRASH:
             require(rules.CALLBACKS, not state.working and not state.guarded, "its work survives the crash")
             return
-        seen = CallbackKind.ON_STARTED_LEADING in called, CallbackKind.GUARDED_CONTEXT_CANCELLED in called
-        self._monitor.expect(
-            rules.CALLBACKS, "start and end", seen, (state.guarded > before.guarded, state.guarded < before.guarded)
-        )
+        reported = CallbackKind.ON_STARTED_LEADING in called, CallbackKind.GUARDED_CONTEXT_CANCELLED in called
+        has_started = state.guarded and not before.guarded
+        has_ended = before.guarded and not state.guarded
+        self._monitor.expect(rules.CALLBACKS, "start and end", reported, (has_started, has_ended))
         has_returned = state.phase is Phase.STOPPED
         require(rules.CALLBACKS, not (state.guarded and (has_returned or event is Signal.CANCEL)), "the guarded context goes on")
         require(rules.CALLBACKS, not (has_returned and options.write_gate and works(state)), "the gate stays open after Run")
-        goes_on = options.slow_drain and before.working and event is not Signal.WORK_RETURNED
-        self._monitor.expect(rules.CALLBACKS, "whether its work runs", state.working, state.guarded or goes_on)
+        is_draining = options.slow_drain and before.working and event is not Signal.WORK_RETURNED
+        self._monitor.expect(rules.CALLBACKS, "whether its work runs", state.working, state.guarded or is_draining)
         if before.guarded and not before.stop_reported and (has_returned or state.phase is Phase.RECOVER):
             require(rules.CALLBACKS, CallbackKind.ON_STOPPED_LEADING in called, "OnStoppedLeading is not called")
 
@@ -135,7 +146,9 @@ class Process:
         options = self._options
         knowledge = self.knowledge
         self._monitor.expect(rules.CALLBACKS, "whether it acts as leader", guarded_leader(state), state.guarded and works(state))
-        if guarded_leader(state) > guarded_leader(before) or works(state) > works(before):
+        became_leader = guarded_leader(state) and not guarded_leader(before)
+        became_active = works(state) and not works(before)
+        if became_leader or became_active:
             monitor.require(rules.ACQUIRED, acquired, "it leads without a successful write")
             monitor.witness(rules.A_RECOVERY, before.guarded)
         if acquired:
@@ -146,7 +159,8 @@ class Process:
         if guarded_leader(state) and (options.write_gate or not options.recovery):
             knowledge.check_deadline(options.renew_deadline if _releases_first(options) else 0)
         elif state.guarded and options.recovery_deadline:
-            knowledge.check_deadline(options.recovery_deadline + options.renew_deadline * options.release_on_cancel)
+            release_time = options.renew_deadline if options.release_on_cancel else 0
+            knowledge.check_deadline(options.recovery_deadline + release_time)
 
     def check_watchdog(self) -> None:
         """Check the health that the elector would report after a pause."""
@@ -170,6 +184,7 @@ class Electors:
         self._fence = FenceState()
         self._highest_token = 0
         self._haste = stream.choose((0.6, 0.8, 0.9))
+        """The probability that a step transmits a message if one is in flight."""
 
     def step(self) -> None:
         """Take a random step."""
@@ -188,11 +203,11 @@ class Electors:
         stream = self._stream
         settings: dict[str, Any] = {name: stream.chance(0.5) for name in SWITCHES}
         settings |= {"recovery": stream.chance(0.4), "fast_path": stream.chance(0.7), "release_gets_first": stream.chance(0.7)}
-        settings |= {
-            "recovery_deadline": stream.choose((0, 4)) * settings["recovery"],
-            "watchdog_timeout": stream.choose((None, 1)),
-        }
-        settings |= {"retry_period": (period := stream.between(1, 2)), "renew_deadline": period + stream.between(1, 2)}
+        recovery_deadline = stream.choose((0, 4))
+        settings["recovery_deadline"] = recovery_deadline if settings["recovery"] else 0
+        settings["watchdog_timeout"] = stream.choose((None, 1))
+        settings["retry_period"] = stream.between(1, 2)
+        settings["renew_deadline"] = settings["retry_period"] + stream.between(1, 2)
         options = Options(
             lease_duration=stream.between(5, 7), restart=True, fencing=True, request_timeout=stream.choose((0, 2)), **settings
         )
@@ -200,21 +215,24 @@ class Electors:
         return options
 
     def _check_timing(self, settings: dict[str, Any], options: Options) -> None:
+        """Check that variants of the options whose timing is just unsafe are rejected."""
         ratio = self._stream.choose((Fraction(1), Fraction(3, 2)))
         delay = self._stream.below(3)
-        worked = delay + options.retry_period + options.renew_deadline * (1 + _releases_first(options))
-        wrong: tuple[dict[str, Any], ...] = (
+        longest_activity = delay + options.retry_period + options.renew_deadline
+        if _releases_first(options):
+            longest_activity += options.renew_deadline
+        unsafe: tuple[dict[str, Any], ...] = (
             {"lease_duration": options.renew_deadline},
             {"retry_period": options.renew_deadline},
             {
-                "lease_duration": int(ratio * worked),
+                "lease_duration": int(ratio * longest_activity),
                 "validated_timing": True,
                 "clock_ratio_max": ratio,
                 "response_delay_max": delay,
             },
         )
-        for each in wrong:
-            self._monitor.require(rules.TIMING, not _is_accepted(settings | each), f"{settings | each} is accepted")
+        for change in unsafe:
+            self._monitor.require(rules.TIMING, not _is_accepted(settings | change), f"{settings | change} is accepted")
 
     def _take(self, process: Process, event: Event, request: Request | None = None) -> bool:
         calls = process.take(event, request)
@@ -234,7 +252,7 @@ class Electors:
             has_timed_out = process.elector.options.request_timeout and process.state.request_left == 0
             signals = self._stream.shuffled(TIMERS if has_timed_out else TIMERS[:2])
             self._monitor.require(
-                rules.DEADLINE, any(self._take(process, each) for each in signals), "a timer is due, but none fires"
+                rules.DEADLINE, any(self._take(process, signal) for signal in signals), "a timer is due, but none fires"
             )
         else:
             self._take(process, Tick(self._stream.between(1, slack or 3)))
@@ -244,11 +262,12 @@ class Electors:
             self._monitor.expect(
                 rules.TOKENS, f"whether token {token} is accepted", fence is not None, token >= self._highest_token
             )
-            self._fence, self._highest_token = fence or self._fence, max(token, self._highest_token)
+            self._fence = fence or self._fence
+            self._highest_token = max(token, self._highest_token)
 
 
 def _releases_first(options: Options) -> bool:
-    """Whether a leader that has lost its lease still works during the release."""
+    """Return whether a leader that has lost its lease is still active during the release."""
     stops = options.cancel_before_release or options.drain_before_release or (options.recovery and options.write_gate)
     return options.release_on_cancel and not stops
 

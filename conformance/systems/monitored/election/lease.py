@@ -1,4 +1,10 @@
-"""The Lease with all versions that it has had, and what each candidate can know of it."""
+"""The oracle of the randomized tests of leader election (electors.py, candidates.py).
+
+`Lease` stands in for the API server: it serves requests, checks that writes are a compare-and-swap, and remembers every
+version. `Knowledge` tracks, independently of the code under test, what one candidate has observed and when. With both, each
+write can be checked: for example, a candidate may take over a lease only after it has observed it unchanged for its whole
+duration.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +24,7 @@ from kubeproof.impl.election import (
 
 
 class Lease:
-    """`records` has the record of each version; `current` is the stored version, or None."""
+    """The Lease object. `records` has the record of each version, and `current` is the stored version, or None."""
 
     def __init__(self, monitor: Monitor) -> None:
         self.records: dict[int, LeaderElectionRecord] = {}
@@ -51,7 +57,8 @@ class Lease:
                 version = response.resource_version
                 monitor.require(rules.REGISTER, version > max(self.records, default=0), f"version {version} is not new")
                 monitor.witness(rules.A_DELETION, request.verb is Verb.CREATE and self.records)
-                self.current, self.records[version] = version, request.record
+                self.current = version
+                self.records[version] = request.record
             monitor.expect(rules.REGISTER, "the response", response[3:], (self.records[self.current or 0], self.current))
         return response
 
@@ -70,7 +77,7 @@ class Knowledge:
         self._first_seen: dict[int, int] = {}
 
     def learn(self, request: Request, response: Answer) -> bool:
-        """Take an awaited response. Returns whether it says that the candidate holds the lease."""
+        """Record an awaited response. Returns whether it says that the candidate holds the lease."""
         if response.outcome is not Outcome.OK:
             return False
         self._first_seen.setdefault(response.resource_version, self.now)
@@ -98,10 +105,12 @@ class Knowledge:
             if self._options.release_only_own or self._options.recovery:
                 monitor.expect(rules.RELEASE, "the holder of the released lease", old and old.holder_identity, self._identity)
             return
-        transitions = 0 if old is None else old.leader_transitions + (old.holder_identity != self._identity)
         expected = self._identity, self._options.lease_duration
         monitor.expect(rules.RECORD, "holder and duration", (new.holder_identity, new.lease_duration), expected)
         if old is not None:
+            transitions = old.leader_transitions
+            if old.holder_identity != self._identity:
+                transitions += 1
             monitor.expect(rules.RECORD, "the transitions", new.leader_transitions, transitions)
         if old is not None and old.holder_identity not in ("", self._identity):
             age = self.now - self._first_seen[request.resource_version]
@@ -110,7 +119,7 @@ class Knowledge:
             monitor.require(rules.TAKEOVER, age >= old.lease_duration, reason)
 
     def check_deadline(self, extra: int = 0) -> None:
-        """Check a candidate that leads and has not been paused. A release may add `extra` ticks."""
+        """Check that a leader which was not paused has renewed recently enough. A release may add `extra` ticks."""
         age = None if self.renewed is None else self.now - self.renewed
         longest = self._options.retry_period + self._options.renew_deadline + extra
         self._monitor.require(rules.DEADLINE, age is not None and age <= longest, f"it leads {age} ticks after its last renewal")

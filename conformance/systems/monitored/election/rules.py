@@ -1,4 +1,8 @@
-"""The guarantees of leader election that are checked after each step, and the situations that executions must reach."""
+"""The ids and descriptions of the rules that the randomized tests of leader election check after each step.
+
+The checks themselves are in lease.py, electors.py and candidates.py. The last group are not guarantees but situations that some
+execution must reach, so that a pass is not vacuous.
+"""
 
 from kubeproof.conformance.systems.monitored.monitor import Rule
 

@@ -1,4 +1,11 @@
-"""The clients of monitored servers: each response is compared with the committed log, and each lease with its promises."""
+"""Checks every response of etcd in the randomized tests (cluster.py, server.py) against the committed log.
+
+The test knows the true order of entries (history.py), so no search for a linearization is needed. A write must return the
+result of its entry, and a read a state that includes all that was committed before it was sent.
+
+A grant or a renewal promises that a lease lives until some time. After each step, neither the leader's timer nor the checkpoint
+that a new leader would use may end before that.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +51,7 @@ class Sent(NamedTuple):
 
 
 def is_read(request: object) -> bool:
-    """Whether the response to a request shows a state, without an entry."""
+    """Return whether a request is served from the current state, without an entry in the log."""
     if isinstance(request, TxnRequest):
         return all(map(is_read, (*request.success, *request.failure)))
     return isinstance(request, RangeRequest | MemberListRequest | LeaseKeepAliveRequest | LeaseTimeToLiveRequest)
@@ -70,7 +77,8 @@ class Clients:
         id_ = server.ask(request, self.now_ms)
         self._asking = None
         self._monitor.require(rules.LOG, id_ not in self._sent, f"two requests have the id {id_}")
-        self.history.sent[id_], self._sent[id_] = request, Sent(self.now_ms, self.history.last)
+        self.history.sent[id_] = request
+        self._sent[id_] = Sent(self.now_ms, self.history.last)
         return id_
 
     def commit(self, entry: Entry) -> None:
@@ -79,6 +87,7 @@ class Clients:
         self._monitor.require(rules.RESPONSES, id_ not in self._rejected, f"request {id_} is committed after its rejection")
         self._monitor.require(rules.RESPONSES, request != INVALID, "a transaction that puts a key twice is committed")
         self._monitor.witness(rules.A_CHECKPOINT, isinstance(request, LeaseCheckpointRequest))
+        # A revocation that no client has sent is an expiry, unless its result is the class of an error.
         if isinstance(request, LeaseRevokeRequest) and id_ not in self._sent and not isinstance(self.history.results[id_], type):
             self._monitor.witness(rules.AN_EXPIRY)
             self._expired_ms[request.id] = self.now_ms
@@ -88,9 +97,9 @@ class Clients:
     def proposed(self, data: bytes, *, by_its_leader: bool) -> None:
         """Check a proposal. Only the leader that has decided on an expiry or a checkpoint may propose it, in the same term."""
         id_, request = decode_request(data)
-        is_a_clients = id_ in self._sent or request == self._asking
-        is_the_leaders = not is_a_clients and isinstance(request, LeaseRevokeRequest | LeaseCheckpointRequest)
-        self._monitor.require(rules.PRIMARY, by_its_leader or not is_the_leaders, f"it proposes {request} after its term")
+        is_from_client = id_ in self._sent or request == self._asking
+        is_from_leader = not is_from_client and isinstance(request, LeaseRevokeRequest | LeaseCheckpointRequest)
+        self._monitor.require(rules.PRIMARY, by_its_leader or not is_from_leader, f"it proposes {request} after its term")
 
     def served(self, server: EtcdServer, id_: int) -> None:
         """Check that the server which responds to a read is up to date."""
@@ -127,7 +136,9 @@ class Clients:
         if leases or server.kv.lessor.is_primary:
             may_keep = leadership.leads and entries[server.applied_index].term == leadership.term
             monitor.require(rules.PRIMARY, may_keep, "it keeps expiry times, but has applied no entry as the leader of its term")
-        for lease in leases if leadership.term == entries[-1].term else ():
+        if leadership.term != entries[-1].term:
+            return  # The timers of a deposed leader have no effect.
+        for lease in leases:
             self._check_lease(lease.id, lease.expiry_ms or 0, "expires")
 
     def promise(self, lease: int, until_ms: int) -> None:
@@ -159,8 +170,10 @@ class Clients:
             is_real = any(response.members == state.members for state in reversed(states))
         else:
             ranges = getattr(response, "responses", (response,))
-            content = next((each.content for each in reversed(states) if each.content.revision == response.header.revision), None)
-            is_real = content is not None and all(each.kvs == content.pairs for each in ranges)
+            content = next(
+                (state.content for state in reversed(states) if state.content.revision == response.header.revision), None
+            )
+            is_real = content is not None and all(result.kvs == content.pairs for result in ranges)
         self._monitor.require(rules.READS, is_real, f"the response to request {id_} shows a state that has never existed")
 
     def _lease_read(self, id_: int, lease: int, response: Any) -> None:
@@ -168,7 +181,7 @@ class Clients:
         renews = isinstance(response, LeaseKeepAliveResponse)
         ttl = response.ttl if renews else response.granted_ttl
         ttls = {
-            next((each.ttl for each in state.content.leases if each.id == lease), 0)
+            next((stored.ttl for stored in state.content.leases if stored.id == lease), 0)
             for state in self.history.states[sent.committed :]
         }
         self._monitor.require(rules.READS, ttl in ttls, f"lease {lease} has not had {ttl} s to live since the request was sent")

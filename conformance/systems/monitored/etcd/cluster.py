@@ -1,7 +1,10 @@
-"""Whole members with Raft, log and store. Any step of any member may come next, and messages are late, repeated or lost.
+"""A randomized test of a whole cluster of the reference etcd, whose members have Raft, a write-ahead log and a store.
 
-After each step the member is compared with the committed log. Whenever its disk has changed, a second member starts from that
-disk and is compared, too: so each execution has the effect of a crash after every step.
+Any step of any member may come next, and messages are delayed, duplicated or lost. After each step the member is compared with
+the state that the committed log must produce (history.py).
+
+Whenever its disk has changed, a second member is started from that disk and compared, too. It must still have every term, vote
+and entry that the first has *revealed* in a message. So each execution has the effect of a crash after every step.
 """
 
 from __future__ import annotations
@@ -64,7 +67,7 @@ class Process:
 
     @property
     def name(self) -> str:
-        """The ids of added members are hashes, so only their end is shown."""
+        """The name in messages. The ids of added members are hashes, so it has only the last digits."""
         return f"member {self.member.id % 1000}"
 
 
@@ -95,8 +98,8 @@ class Cluster:
         events = (self._ask, 12), (self._tick, 7), (self._deliver_late, 2), (self._disturb, 1)
         self._events = [event for event, weight in events for _ in range(weight)]
         members = founders(stream.choose((1, 2, 3, 3, 3)))
-        for each in members:
-            self._join(each.id).member.bootstrap(members)
+        for member in members:
+            self._join(member.id).member.bootstrap(members)
 
     def step(self) -> None:
         """Take a random step. Members and the network mostly finish their work before anything else happens."""
@@ -121,6 +124,7 @@ class Cluster:
         return process
 
     def _work(self, process: Process) -> None:
+        """Let a member take a few steps of its Raft loop or its apply loop, and check it after each."""
         member = process.member
         now_ms = self._clients.now_ms
         for _ in range(self._stream.between(1, 8)):
@@ -155,9 +159,9 @@ class Cluster:
 
     def _tick(self) -> None:
         self._clients.now_ms += TICK_MS
-        for each in self._history.states[-1].members:
-            if each.id not in self._processes:
-                self._join(each.id)
+        for member in self._history.states[-1].members:
+            if member.id not in self._processes:
+                self._join(member.id)
         for id_, process in self._processes.items():
             if id_ == self._isolated and self._stream.chance(0.7):
                 continue  # a paused leader does not notice that it has lost its quorum
@@ -181,9 +185,12 @@ class Cluster:
         elif kind == 1:
             self._monitor.step(process.name, "is the one that applies slowly")
             self._slow = process.member.id
+        elif self._isolated:
+            self._monitor.step("the network", "heals")
+            self._isolated = 0
         else:
-            self._monitor.step(*(("the network", "heals") if self._isolated else (process.name, "is cut off")))
-            self._isolated = 0 if self._isolated else process.member.id
+            self._monitor.step(process.name, "is cut off")
+            self._isolated = process.member.id
 
     def _deliver(self) -> None:
         message = self._in_flight.pop(0 if self._stream.chance(0.8) else self._stream.below(len(self._in_flight)))
@@ -224,7 +231,8 @@ class Cluster:
             process.applied = applied
             self._history.check(member.server, "the member")
         if (disk := member.disk()) != process.disk:
-            process.disk, process.restarted = disk, self._started(member.id, disk)
+            process.disk = disk
+            process.restarted = self._started(member.id, disk)
             self._check_restart(process)
         self._collect(process)
         self._clients.check_leases(member.server)
@@ -262,7 +270,8 @@ class Cluster:
                 rules.VOTERS, "Raft", raft.tracker.conf_state(), self._history.states[raft.log.applied].conf_state
             )
         led = [term for term in (raft.term - 1, raft.term) if member.leads(term)]
-        self._monitor.expect(rules.PRIMARY, "the terms that it leads", led, [raft.term] * (raft.lead == member.id))
+        expected = [raft.term] if raft.lead == member.id else []
+        self._monitor.expect(rules.PRIMARY, "the terms that it leads", led, expected)
 
     def _check_restart(self, process: Process) -> None:
         restarted = process.restarted
@@ -281,7 +290,7 @@ class Cluster:
         monitor.expect(rules.DURABLE, f"the committed terms on disk from index {applied} on", terms, expected)
 
     def _reveal(self, process: Process, message: Message) -> None:
-        """Note what a message promises. A pre-vote names a term that nobody has yet."""
+        """Note what a sent message commits its sender to. The term of a pre-vote does not count, as no member has it yet."""
         kind = message.type
         if kind not in (MessageType.MsgPreVote, MessageType.MsgPreVoteResp) and message.term > process.term:
             process.term = message.term

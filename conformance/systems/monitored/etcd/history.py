@@ -1,7 +1,10 @@
-"""The committed log, with the state and the response that each entry must produce.
+"""The oracle of the randomized tests of etcd: the committed log, with the state and the response that each entry must produce.
 
-Membership and alarms are stated here a second time. Keys and leases come from a store that never restarts: recordings of the real
-etcd check what it responds.
+cluster.py and server.py append each entry when it is first committed, and compare servers, disks and snapshots with the state
+at their applied index.
+
+Membership and alarms are implemented here a second time. Keys and leases come from an instance of the reference store that
+never restarts; its responses are checked elsewhere, against traces of the real etcd.
 """
 
 from __future__ import annotations
@@ -62,7 +65,8 @@ class State(NamedTuple):
     @property
     def conf_state(self) -> ConfState:
         """The membership in Raft's format."""
-        voters, learners = (tuple(each.id for each in self.members if each.is_learner == kind) for kind in (False, True))
+        voters = tuple(member.id for member in self.members if not member.is_learner)
+        learners = tuple(member.id for member in self.members if member.is_learner)
         return ConfState(voters, learners)
 
 
@@ -70,8 +74,9 @@ def content_of(kv: Server) -> Content:
     """Read a whole store."""
     store = kv.store
     first = max(1, kv.store.compact_revision)
-    pairs, oldest = (tuple(store.range(b"\0", b"", revision).kvs) for revision in (0, first))
-    leases = sorted(Lease(each.id, each.ttl, each.remaining_ttl, frozenset(each.keys)) for each in kv.lessor.leases())
+    pairs = tuple(store.range(b"\0", b"", 0).kvs)
+    oldest = tuple(store.range(b"\0", b"", first).kvs)
+    leases = sorted(Lease(lease.id, lease.ttl, lease.remaining_ttl, frozenset(lease.keys)) for lease in kv.lessor.leases())
     return Content(store.revision, store.compact_revision, pairs, oldest, tuple(store.records_since(first)), tuple(leases))
 
 
@@ -85,15 +90,17 @@ def added_bytes(request: object) -> int:
 
 
 class History:
-    """`entries` and `states` are by index. `sent` has the requests of clients by id, `results` those of committed requests.
+    """The committed `entries`, and the `states` after them, by index.
 
-    A result is a response, the class of an error, the members after a change, or the alarms that a request concerns.
+    `sent` has the requests of clients by id, and `results` the results of those that are committed. A result is a response, the
+    class of an error, the members after a change, or the alarms that a request concerns.
     """
 
     def __init__(self, monitor: Monitor, options: Options) -> None:
         self._monitor = monitor
         self._kv = Server.start(options)
-        self.entries, self.states = [Entry(0, 0)], [State(content_of(self._kv))]
+        self.entries = [Entry(0, 0)]
+        self.states = [State(content_of(self._kv))]
         self.sent: dict[int, Request] = {}
         self.results: dict[int, object] = {}
 
@@ -138,10 +145,10 @@ class History:
         monitor = self._monitor
         monitor.require(rules.STATE, index <= self.last, f"{who} has applied entry {index}, which is not committed")
         monitor.expect(rules.STATE, f"the consistent index of {who}", server.kv.consistent_index, index)
-        seen = State(content_of(server.kv), server.cluster.members, server.cluster.removed, server.alarms.alarms)
-        if seen != (expected := self.states[index]):
+        got = State(content_of(server.kv), server.cluster.members, server.cluster.removed, server.alarms.alarms)
+        if got != (expected := self.states[index]):
             names = *Content._fields, *State._fields[1:]
-            for name, *values in zip(names, (*seen.content, *seen[1:]), (*expected.content, *expected[1:]), strict=True):
+            for name, *values in zip(names, (*got.content, *got[1:]), (*expected.content, *expected[1:]), strict=True):
                 monitor.expect(rules.STATE, f"{name} of {who} at index {index}", *values)
 
     def _applied(self, state: State, index: int, request: Any) -> tuple[State, object]:
@@ -149,7 +156,7 @@ class History:
             return _alarmed(state, request)
         if isinstance(request, ClusterMemberAttrSetRequest):
             return _replaced(state, request.id, name=request.name, client_urls=request.client_urls), ()
-        raised = {each.alarm for each in state.alarms}
+        raised = {active.alarm for active in state.alarms}
         if AlarmType.CORRUPT in raised or (AlarmType.NOSPACE in raised and added_bytes(request)):
             self._monitor.witness(rules.A_REFUSED_WRITE)
             return state, errors.ErrCorrupt if AlarmType.CORRUPT in raised else errors.ErrNoSpace
@@ -159,7 +166,7 @@ class History:
         return state._replace(content=content_of(self._kv)), type(response) if isinstance(response, StoreError) else response
 
     def _changed(self, state: State, request: Any, id_: int) -> tuple[State, object]:
-        """Apply a membership change, as etcd's ValidateConfigurationChange judges it."""
+        """Apply a membership change, unless etcd's ValidateConfigurationChange would reject it."""
         id_ = getattr(request, "id", id_)
         if error := _rejection(state, request, id_):
             self._monitor.witness(rules.A_REJECTED_CHANGE)
@@ -168,7 +175,7 @@ class History:
             new = Member(id_, "", tuple(sorted(request.peer_urls)), (), request.is_learner)
             state = state._replace(members=tuple(sorted((*state.members, new))))
         elif isinstance(request, MemberRemoveRequest):
-            others = tuple(each for each in state.members if each.id != id_)
+            others = tuple(member for member in state.members if member.id != id_)
             state = state._replace(members=others, removed=tuple(sorted((*state.removed, id_))))
         elif isinstance(request, MemberPromoteRequest):
             self._monitor.witness(rules.A_PROMOTION)
@@ -181,7 +188,7 @@ class History:
 def _rejection(state: State, request: Any, id_: int) -> type[StoreError] | None:
     adds = isinstance(request, MemberAddRequest)
     (voters, learners, *_) = state.conf_state
-    taken = {url for each in state.members if each.id != id_ for url in each.peer_urls}
+    taken = {url for member in state.members if member.id != id_ for url in member.peer_urls}
     reasons = {
         errors.ErrIDRemoved: id_ in state.removed,
         errors.ErrMemberExist: adds and id_ in (*voters, *learners),
@@ -194,13 +201,14 @@ def _rejection(state: State, request: Any, id_: int) -> type[StoreError] | None:
 
 
 def _replaced(state: State, id_: int, **fields: Any) -> State:
-    return state._replace(members=tuple(each._replace(**fields) if each.id == id_ else each for each in state.members))
+    return state._replace(members=tuple(member._replace(**fields) if member.id == id_ else member for member in state.members))
 
 
 def _alarmed(state: State, request: AlarmRequest) -> tuple[State, object]:
     alarms = set(state.alarms)
     named = {AlarmMember(request.member_id, request.alarm)}
     if request.action == AlarmAction.GET:
-        return state, tuple(each for each in state.alarms if request.alarm == AlarmType.NONE or request.alarm == each.alarm)
-    left, concerned = (alarms | named, named) if request.action == AlarmAction.ACTIVATE else (alarms - named, alarms & named)
-    return state._replace(alarms=tuple(sorted(left))), tuple(concerned)
+        return state, tuple(active for active in state.alarms if request.alarm == AlarmType.NONE or request.alarm == active.alarm)
+    if request.action == AlarmAction.ACTIVATE:
+        return state._replace(alarms=tuple(sorted(alarms | named))), tuple(named)
+    return state._replace(alarms=tuple(sorted(alarms - named))), tuple(alarms & named)

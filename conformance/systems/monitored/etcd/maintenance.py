@@ -1,4 +1,9 @@
-"""Checks of what an operator can do with a server at any moment: compare hashes, and restore a backup."""
+"""Checks of two administrative features of the reference etcd: the hash of its keys, and restoring a backup.
+
+The randomized test of a server (server.py) runs them at random moments. The hash must not depend on the progress of a
+compaction, and must change if a record is corrupted. A restored backup must have all applied writes and only the new members,
+and a damaged one must be rejected.
+"""
 
 from __future__ import annotations
 
@@ -33,9 +38,11 @@ def check_hash(monitor: Monitor, stream: Stream, server: EtcdServer) -> None:
     own = hash_kv(store, revision).hash
     monitor.expect(rules.HASHES, f"the hash of a copy at revision {revision}", hashed(written), own)
     visible = store.range(b"\0", b"", revision).kvs
-    if puts := [
+    # A tombstone has no version. Of the compacted records, only those that are still visible count.
+    puts = [
         (at, record) for at, record in written.key if record.version and (at[0] > store.compact_revision or record in visible)
-    ]:
+    ]
+    if puts:
         at, record = stream.choose(puts)
         damage: dict[str, Any] = stream.choose(
             ({"value": record.value[:-1] + b"?"}, {"lease": 999}, {"version": 999}, {"create_revision": 999})
@@ -60,27 +67,27 @@ def check_backup(monitor: Monitor, stream: Stream, server: EtcdServer, state: St
     restored = {
         name: backup.restore(saved, name, NEW_CLUSTER, bump_revision=bump, mark_compacted=bump > 0) for name in NEW_CLUSTER
     }
-    ids = {each.member_id: name for name, each in restored.items()}
+    ids = {result.member_id: name for name, result in restored.items()}
     other = backup.restore(saved, "one", NEW_CLUSTER, "another-token")
-    clusters = {each.cluster_id for each in restored.values()}
+    clusters = {result.cluster_id for result in restored.values()}
     monitor.require(rules.BACKUPS, len(clusters) == 1 and other.cluster_id not in clusters, "cluster ids do not follow the token")
     member = Member(restored["one"].member_id, MemberOptions(server.options), restored["one"].disk, lambda ticks: ticks)
-    expect("the restored members", {each.id: each.name for each in member.server.cluster.members}, ids)
+    expect("the restored members", {peer.id: peer.name for peer in member.server.cluster.members}, ids)
     expect("the removed members", member.server.cluster.removed, ())
     expect("the applied index of the new log", member.server.applied_index, member.log.last_index())
-    seen = content_of(member.server.kv)
+    got = content_of(member.server.kv)
     expected = state.content
     if bump:
         # etcd counts from the last record, which is older than the revision if a compaction has removed deletions.
         revision = max((at[0] for at, _ in saved.content.key), default=0) + bump
         expect(
             "revision and compaction after a bump",
-            seen[:2],
+            got[:2],
             (max(revision, expected.revision), max(revision, expected.compacted)),
         )
-        expect("keys and leases after a bump", (seen.pairs, seen.leases), (expected.pairs, expected.leases))
+        expect("keys and leases after a bump", (got.pairs, got.leases), (expected.pairs, expected.leases))
     else:
-        expect("the restored content", seen, expected)
+        expect("the restored content", got, expected)
 
 
 def _is_restored(snapshot: backup.Snapshot, bump: int) -> bool:

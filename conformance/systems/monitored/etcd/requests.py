@@ -1,4 +1,8 @@
-"""Random requests of clients and operators. They often conflict, and some must be rejected."""
+"""Generates the requests of clients and administrators for the randomized tests of etcd (cluster.py, server.py).
+
+They cover writes, reads, leases, membership changes and maintenance. They are chosen with the committed state in view, so that
+they mostly name existing leases and members. They often conflict, and some must be rejected.
+"""
 
 from __future__ import annotations
 
@@ -20,13 +24,13 @@ INVALID = store.TxnRequest((), (store.PutRequest(b"a"), store.PutRequest(b"a")))
 """A request that must be rejected before consensus."""
 MEMBERS_MAX = 5
 STRANGER = 99
-"""The id of no member."""
+"""An id that no member has."""
 KEPT = 1
 """The member that is not removed, so that a voter remains."""
 
 
 class Requests:
-    """Each execution has one of MIXES, so that it gets deep into one topic."""
+    """The generator of one execution. It uses one of MIXES throughout, so that it gets deep into one topic."""
 
     def __init__(self, stream: Stream, history: History) -> None:
         self._stream = stream
@@ -47,7 +51,7 @@ class Requests:
         return self._stream.choose(requests)
 
     def _put(self, state: State) -> store.PutRequest:
-        lease = self._stream.choose([0, *(each.id for each in state.content.leases)])
+        lease = self._stream.choose([0, *(granted.id for granted in state.content.leases)])
         return store.PutRequest(self._stream.choose(KEYS), b"%d" % next(self._numbers), lease, prev_kv=self._stream.chance(0.3))
 
     def _write(self, state: State) -> Request:
@@ -80,13 +84,13 @@ class Requests:
 
     def _change(self, state: State) -> Request:
         stream = self._stream
-        ids = [each.id for each in state.members]
+        ids = [member.id for member in state.members]
         if stream.chance(0.7):  # otherwise an added member may get the id of the one before
             self._urls = tuple(stream.shuffled(URLS)[: stream.between(1, 2)])
         if not stream.chance(len(ids) / MEMBERS_MAX):
             return cluster.MemberAddRequest(self._urls, is_learner=stream.chance(0.6))
         id_ = stream.choose([*ids, *state.conf_state.learners * 3, *state.removed[-1:], STRANGER])
-        remove = [cluster.MemberRemoveRequest(id_)] * (id_ != KEPT)
+        remove = [] if id_ == KEPT else [cluster.MemberRemoveRequest(id_)]
         return self._one_of(*remove, cluster.MemberPromoteRequest(id_), cluster.MemberUpdateRequest(id_, self._urls))
 
     def _maintain(self, state: State) -> Request:
@@ -95,5 +99,5 @@ class Requests:
             return AlarmRequest(AlarmAction.DEACTIVATE, *stream.choose(state.alarms))
         kind = stream.choose((AlarmType.NOSPACE, AlarmType.CORRUPT))
         alarm = AlarmRequest(stream.choose([*AlarmAction]), stream.between(1, 2), kind)
-        move = cluster.MoveLeaderRequest(stream.choose([*(each.id for each in state.members), STRANGER]))
+        move = cluster.MoveLeaderRequest(stream.choose([*(member.id for member in state.members), STRANGER]))
         return self._one_of(alarm, move, move, cluster.DefragmentRequest())

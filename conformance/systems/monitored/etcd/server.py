@@ -1,6 +1,9 @@
-"""One server behind a scripted consensus, which does anything that Raft may do. Steps are cheap, so there are many requests.
+"""A randomized test of one server of the reference etcd, with Raft replaced by an adversarial stub.
 
-Entries are committed long before they are applied, read indices come late and twice, leaders change, and peers are down.
+The stub does anything that Raft may do: entries are committed long before they are applied, read indices are delayed and
+duplicated, leaders change, and peers are down. Steps are much cheaper than in a whole cluster (cluster.py), so an execution has
+many more requests. After each step, the server's state and responses are compared with the committed log (history.py,
+clients.py).
 """
 
 from __future__ import annotations
@@ -63,11 +66,11 @@ SITUATIONS = (
 SERVER = "the server"
 CONSENSUS = "consensus"
 OTHER = 98
-"""The leader while the server follows."""
+"""The id of the leader while the server is a follower."""
 
 
 class Server:
-    """An execution. It is also the server's consensus (impl/etcd/consensus.py)."""
+    """One execution of the test. It also implements the server's interface to consensus (impl/etcd/consensus.py)."""
 
     def __init__(self, monitor: Monitor, stream: Stream) -> None:
         self._monitor = monitor
@@ -99,9 +102,8 @@ class Server:
         )
         self._events = [event for event, weight in events for _ in range(weight)]
         for member in founders(stream.between(1, 5)):
-            self._append(
-                *encode_conf_change(added(member if member.id == KEPT or stream.chance(0.7) else member._replace(name="")))
-            )
+            has_started = member.id == KEPT or stream.chance(0.7)  # A member has no name until it has started.
+            self._append(*encode_conf_change(added(member if has_started else member._replace(name=""))))
         self._start(KEPT, Committed())
         self._elect()
 
@@ -134,9 +136,12 @@ class Server:
     def apply_conf_change(self, change: ConfChange) -> None:
         """Change voters and learners as Raft does."""
         if change.node_id != NO_ID and change.type is not ConfChangeType.ConfChangeUpdateNode:
-            voters, learners = ({*ids} - {change.node_id} for ids in self._conf_state[:2])
-            if change.type is not ConfChangeType.ConfChangeRemoveNode:
-                (voters if change.type is ConfChangeType.ConfChangeAddNode else learners).add(change.node_id)
+            voters = {*self._conf_state.voters} - {change.node_id}
+            learners = {*self._conf_state.learners} - {change.node_id}
+            if change.type is ConfChangeType.ConfChangeAddNode:
+                voters.add(change.node_id)
+            elif change.type is not ConfChangeType.ConfChangeRemoveNode:
+                learners.add(change.node_id)
             self._conf_state = ConfState(tuple(sorted(voters)), tuple(sorted(learners)))
 
     def read_index(self, context: bytes) -> None:
@@ -148,17 +153,17 @@ class Server:
         self._monitor.require(rules.ROLES, to in self._state.conf_state.voters, f"leadership goes to {to}, which is no voter")
 
     def leads(self, term: int) -> bool:
-        """Whether the server leads this term."""
+        """Return whether the server is the leader of this term."""
         return self._leader == self._server.id and term == self._term
 
     def match(self) -> Mapping[int, int]:
-        """Return the progress of the members, if the server leads."""
+        """Return the match index of each member, if the server is leader."""
         last = self._history.last
-        progress = {each.id: last * self._match.get(each.id, 100) // 100 for each in self._state.members}
+        progress = {member.id: last * self._match.get(member.id, 100) // 100 for member in self._state.members}
         return progress | {self._server.id: last} if self.leads(self._term) else {}
 
     def is_connected(self, member: int) -> bool:
-        """Whether a peer is up."""
+        """Return whether a peer is up."""
         return member != self._server.id and member not in self._down
 
     @property
@@ -172,7 +177,8 @@ class Server:
         backend = Backend(self._options.store.batch_limit, disk)
         self._server = EtcdServer(id_, self._options, backend, self, next(self._numbers) << 16)
         self._history.check(self._server, "the restarted server")
-        self._disk, self._conf_state = disk, self._state.conf_state
+        self._disk = disk
+        self._conf_state = self._state.conf_state
         self._down.discard(id_)
 
     def _append(self, kind: EntryType, data: bytes) -> None:
@@ -181,16 +187,17 @@ class Server:
     def _elect(self, *, may_lead: bool = True) -> None:
         server = self._server
         stream = self._stream
-        leads = may_lead and server.id in self._history.states[-1].conf_state.voters and stream.chance(0.7)
-        self._monitor.step(CONSENSUS, f"elects {SERVER if leads else 'another member'} in term {self._term + 1}")
-        self._term, self._leader = self._term + 1, server.id if leads else OTHER
+        is_leader = may_lead and server.id in self._history.states[-1].conf_state.voters and stream.chance(0.7)
+        self._monitor.step(CONSENSUS, f"elects {SERVER if is_leader else 'another member'} in term {self._term + 1}")
+        self._term += 1
+        self._leader = server.id if is_leader else OTHER
         self._is_transferring = False
         inherited = self._proposed[: stream.below(3)]
         self._proposed = []
         for kind, data in inherited:
             self._clients.commit(Entry(self._term - 1, self._history.last + 1, kind, data))
         self._append(EntryType.EntryNormal, b"")
-        server.lead(self._leader, self._term, self._clients.now_ms, leads=leads)
+        server.lead(self._leader, self._term, self._clients.now_ms, leads=is_leader)
 
     def _ask(self) -> None:
         server = self._server
@@ -199,7 +206,7 @@ class Server:
         self._monitor.step(SERVER, f"gets {request}")
         id_ = self._clients.ask(server, request)
         responses = server.waits.take_answers()
-        is_accepted = not any(each.id == id_ and isinstance(each.answer, StoreError) for each in responses)
+        is_accepted = not any(response.id == id_ and isinstance(response.answer, StoreError) for response in responses)
         if server.id in self._state.conf_state.learners and is_accepted:
             self._monitor.expect(
                 rules.ROLES, "the request that a learner accepts", request, EVERYTHING._replace(serializable=True)
@@ -212,8 +219,8 @@ class Server:
             )
         if added_bytes(request) and is_accepted:
             self._monitor.require(rules.QUOTA, self._fits(request), "it is proposed although it exceeds the quota")
-        for each in responses:
-            self._responded(*each)
+        for response in responses:
+            self._responded(*response)
 
     def _commit(self) -> None:
         if self._proposed:
@@ -225,6 +232,7 @@ class Server:
         for entry in self._history.entries[server.applied_index + 1 :][: self._stream.between(1, 3)]:
             self._monitor.step(SERVER, f"applies entry {entry.index}")
             id_, request = decode_request(entry.data) if entry.data and entry.type is EntryType.EntryNormal else (0, None)
+            # A result that is the class of an error means that the write is rejected for another reason.
             exceeds = added_bytes(request) and not self._fits(request) and not isinstance(self._history.results[id_], type)
             server.apply(entry, self._clients.now_ms)
             self._monitor.expect(rules.STATE, "the applied index", server.applied_index, entry.index)
@@ -241,8 +249,8 @@ class Server:
 
     def _confirm(self) -> None:
         if self._confirmed:
-            is_late = self._stream.chance(0.4)
-            read = self._stream.choose(self._confirmed) if is_late else self._confirmed[-1]
+            is_delayed = self._stream.chance(0.4)
+            read = self._stream.choose(self._confirmed) if is_delayed else self._confirmed[-1]
             self._monitor.step(CONSENSUS, f"confirms the read index {read.index} for {read.request_ctx.hex()}")
             self._monitor.witness(
                 rules.A_LATE_READ_INDEX, self._server.reads.is_asking and read.index < self._confirmed[-1].index
@@ -266,8 +274,8 @@ class Server:
     def _peers_change(self) -> None:
         stream = self._stream
         members = self._history.states[-1].members
-        self._down = {each.id for each in members if stream.chance(0.2)} - {self._server.id}
-        self._match = {each.id: stream.choose((0, 85, 100, 100)) for each in members}
+        self._down = {member.id for member in members if stream.chance(0.2)} - {self._server.id}
+        self._match = {member.id: stream.choose((0, 85, 100, 100)) for member in members}
         self._monitor.step("the peers", f"{sorted(self._down)} are down")
         if not (peer := stream.choose(members)).name and stream.chance(0.5):
             published = InternalRaftRequest(next(self._numbers), ClusterMemberAttrSetRequest(peer.id, "peer"))
@@ -276,7 +284,7 @@ class Server:
     def _disturb(self) -> None:
         kind = self._stream.below(6)
         if kind == 0:
-            self._become(self._stream.choose([KEPT, *(each.id for each in self._history.states[-1].members)]))
+            self._become(self._stream.choose([KEPT, *(member.id for member in self._history.states[-1].members)]))
         elif kind == 1:
             self._install()
         elif kind < 4 and not self._is_transferring:
@@ -303,7 +311,9 @@ class Server:
         peer = EtcdServer(OTHER, self._options, Backend(committed=server.kv.backend.committed()), self, next(self._numbers) << 16)
         for entry in history.entries[peer.applied_index + 1 :]:
             peer.apply(entry, self._clients.now_ms)
-        self._proposed, self._conf_state, index = proposed, history.states[-1].conf_state, history.last
+        self._proposed = proposed
+        self._conf_state = history.states[-1].conf_state
+        index = history.last
         if self._stream.chance(0.5):
             self._elect()  # the server may win before it has installed the snapshot
         server.install(peer.snapshot(), self._clients.now_ms)
@@ -322,8 +332,8 @@ class Server:
 
     def _observe(self) -> None:
         server = self._server
-        for each in server.waits.take_answers():
-            self._responded(*each)
+        for response in server.waits.take_answers():
+            self._responded(*response)
         server.waits.take_messages()
         self._clients.check_leases(server)
         if (disk := server.kv.backend.committed()) != self._disk:
@@ -347,26 +357,33 @@ class Server:
 
     def _fits(self, request: object) -> bool:
         records = self._server.kv.backend.key.now.values()
-        return sum(256 + len(each.key) + len(each.value) for each in records) + added_bytes(request) < self._options.quota_bytes
+        return (
+            sum(256 + len(record.key) + len(record.value) for record in records) + added_bytes(request)
+            < self._options.quota_bytes
+        )
 
     def _check_exceeded(self, id_: int) -> None:
         """Check the end of a write that was applied beyond the quota."""
         responses = self._server.waits.take_answers()
         alarm = AlarmMember(self._server.id, AlarmType.NOSPACE)
-        has_succeeded = any(each.id == id_ and not isinstance(each.answer, StoreError) for each in responses)
+        has_succeeded = any(response.id == id_ and not isinstance(response.answer, StoreError) for response in responses)
         self._monitor.require(rules.QUOTA, not has_succeeded, "it succeeds although it exceeds the quota")
         pending = [data for kind, data in self._proposed if kind is EntryType.EntryNormal]
-        proposed = [decode_request(data).request for data in (*pending, *(each.data for each in self._server.proposals.unsent))]
-        is_raised = alarm in self._state.alarms or any(isinstance(each, AlarmRequest) and each[1:] == alarm for each in proposed)
+        proposed = [
+            decode_request(data).request for data in (*pending, *(unsent.data for unsent in self._server.proposals.unsent))
+        ]
+        is_raised = alarm in self._state.alarms or any(
+            isinstance(request, AlarmRequest) and request[1:] == alarm for request in proposed
+        )
         self._monitor.require(rules.QUOTA, is_raised, "it exceeds the quota, but no alarm is raised")
-        for each in responses:
-            self._responded(*each)
+        for response in responses:
+            self._responded(*response)
 
     def _keeps_quorum(self, request: Request) -> bool:
-        """Whether etcd's --strict-reconfig-check allows a change."""
+        """Return whether etcd's --strict-reconfig-check allows a change."""
         state = self._state
         voters = set(state.conf_state.voters)
-        started = {each.id for each in state.members if each.name} & voters
+        started = {member.id for member in state.members if member.name} & voters
         if isinstance(request, MemberAddRequest):
             is_repair = len(voters) == len(started) == 1
             return voters.isdisjoint(self._down) and (request.is_learner or is_repair or 2 * len(started) > len(voters) + 1)

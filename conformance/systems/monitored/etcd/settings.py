@@ -1,4 +1,7 @@
-"""The random settings of monitored servers. Limits are so small that short executions reach them."""
+"""The configuration of the servers in the randomized tests of etcd (cluster.py, server.py).
+
+The quota, the sizes of batches and the interval of lease checkpoints are drawn so small that short executions reach them.
+"""
 
 from __future__ import annotations
 

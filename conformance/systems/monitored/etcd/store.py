@@ -1,4 +1,8 @@
-"""The store of a member alone, compared with a dictionary: it has thousands of keys, leases that expire, and crashes."""
+"""A randomized test of the reference's key-value store (impl/store) against a plain dictionary.
+
+The other tests of this folder use three keys. This one has thousands, so that the store's index splits into several chunks. It
+puts and deletes ranges, lets leases expire, and crashes the store. After each step, it reads a random range and compares it.
+"""
 
 from __future__ import annotations
 
@@ -12,8 +16,10 @@ from kubeproof.impl.store import Options, Server, requests
 RULES = (rules.KEYS,)
 SITUATIONS = rules.MANY_KEYS, rules.AN_EXPIRY
 OPTIONS = Options(checkpoint_interval_ms=1000)
-KEYS_MAX, RUN, TTL_S = 4000, 60, 4
-"""Keys are put in runs, which are so short that the index inserts them one by one."""
+KEYS_MAX = 4000
+TTL_S = 4
+RUN = 60
+"""The number of consecutive keys in one put. It is so small that the index inserts them one by one."""
 
 
 class Store:
@@ -32,10 +38,10 @@ class Store:
         """Take a random step, then read a random range."""
         self._stream.choose(self._events)()
         key, end = self._range()
-        seen = [(each.key, each.lease) for each in self._ask(requests.RangeRequest(key, end)).kvs]
-        wrong = sorted(set(seen) ^ {each for each in self._lease_of.items() if key <= each[0] < end})[:3]
+        got = [(pair.key, pair.lease) for pair in self._ask(requests.RangeRequest(key, end)).kvs]
+        wrong = sorted(set(got) ^ {item for item in self._lease_of.items() if key <= item[0] < end})[:3]
         self._monitor.require(rules.KEYS, not wrong, f"the range from {key!r} to {end!r} is wrong about {wrong}")
-        self._monitor.require(rules.KEYS, seen == sorted(set(seen)), f"the range from {key!r} to {end!r} is out of order")
+        self._monitor.require(rules.KEYS, got == sorted(set(got)), f"the range from {key!r} to {end!r} is out of order")
         self._monitor.witness(rules.MANY_KEYS, len(self._lease_of) > 2048)
 
     def _ask(self, request: requests.Request) -> Any:
@@ -58,7 +64,7 @@ class Store:
         self._monitor.step("a client", f"deletes the keys from {key!r} to {end!r}, and compacts")
         self._ask(requests.DeleteRangeRequest(key, end))
         self._ask(requests.CompactionRequest(self._ask(requests.PutRequest(b"other")).header.revision))
-        self._lease_of = {each: lease for each, lease in self._lease_of.items() if not key <= each < end}
+        self._lease_of = {stored: lease for stored, lease in self._lease_of.items() if not key <= stored < end}
 
     def _grant(self) -> None:
         self._monitor.step("a client", "is granted a lease")
@@ -78,7 +84,7 @@ class Store:
         self._now_ms += 1000
         self._monitor.step("the server", f"ticks at {self._now_ms} ms")
         self._server.tick(self._now_ms)
-        living = {each.id for each in self._ask(requests.LeaseLeasesRequest()).leases}
+        living = {status.id for status in self._ask(requests.LeaseLeasesRequest()).leases}
         for lease in [*self._ends_ms]:
             self._check_lease(lease, lives=lease in living)
 

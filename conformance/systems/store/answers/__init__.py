@@ -1,4 +1,12 @@
-"""Recorded answers of real etcd servers, compared with impl/store (format `etcd-answers`)."""
+"""Differential testing of the reference store (impl/store) against recorded responses of real etcd servers.
+
+A file of the format `etcd-answers` has the requests of one sequential client, each with the full response. `kubeproof check`
+replays the requests on the reference, and reports the first field that differs. That keeps the reference faithful, and tests a
+replacement of etcd in the same way.
+
+recorded.py defines the format, and reading.py reads it. convert.py and writing.py translate it to the reference's types and
+back. checker.py does the replay, with difference.py for the comparison.
+"""
 
 from kubeproof.conformance.systems.store.answers.checker import AnswersChecker, CannotBeReplayed, OtherAnswer
 from kubeproof.conformance.systems.store.answers.reading import AnswersReader

@@ -1,4 +1,8 @@
-"""Converts the requests and responses in a file to those of impl/store."""
+"""Converts recorded requests and responses of etcd (recorded.py) to the types of the reference store (impl/store).
+
+The checker sends the converted request to the reference, and compares the result with the converted response. The conversion is
+field by field: strings become bytes, and the names of enums become numbers. writing.py does the reverse.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +36,7 @@ def _number(value: str | int, names: type[IntEnum]) -> int:
 
 
 def request_of(exchange: Exchange) -> Request:
-    """The request of a line."""
+    """Return the request of a line."""
     match exchange.req:
         case recorded.PutRequest() as put:
             return _put(put)
@@ -90,9 +94,9 @@ def _delete_range(request: recorded.DeleteRangeRequest) -> store.DeleteRangeRequ
 
 def _txn(request: recorded.TxnRequest) -> store.TxnRequest:
     return store.TxnRequest(
-        tuple(_compare(each) for each in request.compare),
-        tuple(_operation(each) for each in request.success),
-        tuple(_operation(each) for each in request.failure),
+        tuple(_compare(compare) for compare in request.compare),
+        tuple(_operation(operation) for operation in request.success),
+        tuple(_operation(operation) for operation in request.failure),
     )
 
 
@@ -111,7 +115,7 @@ def _compare(compare: recorded.Compare) -> store.Compare:
 
 
 def _operation(operation: recorded.RequestOp) -> RequestOp:
-    """The member of the union that is set; None if none is. (Of several protobuf takes the last.)"""
+    """Convert the member of the union that is set, if any. Of several, protobuf takes the last."""
     if operation.request_txn is not None:
         return _txn(operation.request_txn)
     if operation.request_delete_range is not None:
@@ -125,7 +129,7 @@ def _operation(operation: recorded.RequestOp) -> RequestOp:
 
 
 def response_of(exchange: Exchange) -> Response | None:
-    """The response of a line; None if it has none."""
+    """Return the response of a line, or None if it has none."""
     return None if exchange.resp is None else _RESPONSES[type(exchange)](exchange.resp)
 
 
@@ -150,12 +154,12 @@ def _delete_range_response(response: recorded.DeleteRangeResponse) -> store.Dele
 
 
 def _txn_response(response: recorded.TxnResponse) -> store.TxnResponse:
-    responses = tuple([_operation_response(each) for each in response.responses])
+    responses = tuple([_operation_response(inner) for inner in response.responses])
     return store.TxnResponse(_header(response.header), response.succeeded, responses)
 
 
 def _operation_response(response: recorded.ResponseOp) -> ResponseOp:
-    """The member of the union that is set. One without content is as a range that found nothing, but has no header."""
+    """Convert the member of the union that is set. An empty union counts as an empty range without a header."""
     if response.response_txn is not None:
         return _txn_response(response.response_txn)
     if response.response_delete_range is not None:
@@ -182,7 +186,7 @@ _RESPONSES: dict[type[Exchange], Callable[[Any], Response]] = {
     recorded.LeaseKeepAlive: lambda it: store.LeaseKeepAliveResponse(_header(it.header), it.id, it.ttl),
     recorded.LeaseTimeToLive: _time_to_live_response,
     recorded.LeaseLeases: lambda it: store.LeaseLeasesResponse(
-        _header(it.header), tuple(store.LeaseStatus(each.id) for each in it.leases)
+        _header(it.header), tuple(store.LeaseStatus(lease.id) for lease in it.leases)
     ),
 }
 
@@ -191,7 +195,7 @@ _RESPONSES: dict[type[Exchange], Callable[[Any], Response]] = {
 
 
 def watch_request_of(step: Step) -> store.WatchRequest | None:
-    """The request of a step on the stream, if it has one."""
+    """Return the request that a step sends on the watch stream, if any."""
     match step:
         case recorded.Create(req=create):
             return store.WatchCreateRequest(
@@ -199,7 +203,7 @@ def watch_request_of(step: Step) -> store.WatchRequest | None:
                 _bytes(create.range_end),
                 create.start_revision,
                 create.progress_notify,
-                tuple(_number(each, store.FilterType) for each in create.filters),
+                tuple(_number(name, store.FilterType) for name in create.filters),
                 create.prev_kv,
                 create.watch_id,
                 create.fragment,
@@ -212,7 +216,7 @@ def watch_request_of(step: Step) -> store.WatchRequest | None:
 
 
 def watch_response_of(response: recorded.WatchResponse) -> store.WatchResponse:
-    """A response that arrived on the stream."""
+    """Convert a response that has arrived on the watch stream."""
     return store.WatchResponse(
         _header(response.header),
         response.watch_id,

@@ -1,4 +1,8 @@
-"""Finds the first field in which two answers differ, with its name in the file."""
+"""A structural diff of two responses of etcd: the reference's, and the recorded one of a real server.
+
+A response can have hundreds of keys, so the checker reports only the first field that differs. It is named as in the file, for
+example `resp.kvs[2].version`, with both values.
+"""
 
 from __future__ import annotations
 
@@ -17,30 +21,30 @@ class Difference(NamedTuple):
     seen: str
 
 
-def first_difference(expected: object, seen: object, field: str) -> Difference | None:
-    """The first field in which the two differ, in the order of fields; None if they are equal."""
-    if expected == seen and type(expected) is type(seen):
+def first_difference(expected: object, got: object, field: str) -> Difference | None:
+    """Return the first field in which the two differ, in the order of fields, or None if they are equal."""
+    if expected == got and type(expected) is type(got):
         return None
-    if isinstance(expected, tuple) and isinstance(seen, tuple) and type(expected) is type(seen):
+    if isinstance(expected, tuple) and isinstance(got, tuple) and type(expected) is type(got):
         if type(expected) is tuple:
-            return _in_list(expected, seen, field)
-        for name, one, other in zip(_fields(expected), expected, seen, strict=True):
+            return _in_list(expected, got, field)
+        for name, one, other in zip(_fields(expected), expected, got, strict=True):
             found = first_difference(one, other, f"{field}.{NAMES.get(name, name)}")
             if found is not None:
                 return found
-    return Difference(field, shown(expected), shown(seen))
+    return Difference(field, shown(expected), shown(got))
 
 
-def _in_list(expected: tuple[object, ...], seen: tuple[object, ...], field: str) -> Difference | None:
-    for place, (one, other) in enumerate(zip(expected, seen, strict=False)):
+def _in_list(expected: tuple[object, ...], got: tuple[object, ...], field: str) -> Difference | None:
+    for index, (one, other) in enumerate(zip(expected, got, strict=False)):
         member = OPERATIONS.get(type(one)) if type(one) is type(other) else None
-        found = first_difference(one, other, f"{field}[{place}]" + (f".{member}" if member else ""))
+        found = first_difference(one, other, f"{field}[{index}]" + (f".{member}" if member else ""))
         if found is not None:
             return found
-    place = min(len(expected), len(seen))
-    one = expected[place : place + 1]
-    other = seen[place : place + 1]
-    return Difference(f"{field}[{place}]", shown(*one) if one else NOTHING, shown(*other) if other else NOTHING)
+    index = min(len(expected), len(got))
+    one = expected[index : index + 1]
+    other = got[index : index + 1]
+    return Difference(f"{field}[{index}]", shown(*one) if one else NOTHING, shown(*other) if other else NOTHING)
 
 
 def _fields(value: tuple[object, ...]) -> tuple[str, ...]:
@@ -57,8 +61,8 @@ def shown(value: object) -> str:
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, tuple) and type(value) is not tuple:
-        told = (f"{NAMES.get(name, name)}: {shown(each)}" for name, each in zip(_fields(value), value, strict=True) if each)
-        return "{" + ", ".join(told) + "}"
+        fields = (f"{NAMES.get(name, name)}: {shown(item)}" for name, item in zip(_fields(value), value, strict=True) if item)
+        return "{" + ", ".join(fields) + "}"
     if isinstance(value, tuple):
         return "[" + ", ".join(map(shown, value)) + "]"
     return str(value)

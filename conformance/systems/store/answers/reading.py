@@ -1,7 +1,12 @@
-"""Reads files of recorded answers: a recording, an overlay for another version, a recording of watches, or cases.
+"""Reads and validates the files with recorded responses of real etcd servers (format `etcd-answers`).
 
-A recording `NAME.ndjson.gz` comes from one server. An overlay `NAME.vNN.overlay.ndjson` in the same folder has only the lines in
-which another version answered the same requests differently; the other lines are read from the recording.
+There are four kinds:
+
+- A trace `NAME.ndjson.gz` has a header, and then one *exchange* per line: a request to one server, with its response.
+- An *overlay* `NAME.vNN.overlay.ndjson` has only the lines in which another version of etcd responded differently to the same
+  requests. The other lines are read from the trace in the same folder.
+- A trace of watches has one *step* of the recorder per line, with the watch responses that followed it.
+- A file of *cases* has one short test per line, each on a new server.
 """
 
 from __future__ import annotations
@@ -28,7 +33,7 @@ _RELEASE_LINES = {str(version): version for version in Version}
 
 
 class Overlaid(NamedTuple):
-    """An exchange that an overlay does not change, with its place in the recording."""
+    """An exchange that an overlay does not change, with its location in the underlying trace."""
 
     exchange: Exchange
     file: str
@@ -65,7 +70,7 @@ class AnswersReader:
             yield from self._laid_over(self._base(overlay[1]))
 
     def _base(self, name: str) -> Path:
-        """Find the recording that an overlay belongs to, in the same folder."""
+        """Find the trace that an overlay belongs to, in the same folder."""
         for ending in (".ndjson.gz", ".ndjson"):
             base = Path(self._path).with_name(name + ending)
             if base.exists():
@@ -73,8 +78,8 @@ class AnswersReader:
         raise InvalidInput(self._path, None, f"expected the trace {name}.ndjson.gz in the overlay's folder")
 
     def _laid_over(self, base: Path) -> Iterator[Block]:
-        """Read the recording with the overlay's exchanges in their places, one in a block."""
-        laid = self._overlay()
+        """Read the trace with the overlay's exchanges substituted, one exchange per block."""
+        replacements = self._overlay()
         recording, blocks = _opened(str(base), read_blocks(str(base), self._limits))
         assert self.recording is not None
         if recording is None or (recording.name, recording.operations) != (self.recording.name, self.recording.operations):
@@ -83,39 +88,40 @@ class AnswersReader:
             for line, exchange in enumerate(exchanges, first):
                 if exchange is None:
                     continue
-                own_line, own = laid.pop(exchange.i, (0, None))
-                if own is None:
+                overlay_line, replacement = replacements.pop(exchange.i, (0, None))
+                if replacement is None:
                     yield line, [Overlaid(exchange, str(base), line)]
-                elif type(own) is not type(exchange) or own.req != exchange.req:
-                    raise InvalidInput(self._path, own_line, f"req: expected the request with this number in {base.name}")
+                elif type(replacement) is not type(exchange) or replacement.req != exchange.req:
+                    raise InvalidInput(self._path, overlay_line, f"req: expected the request with this number in {base.name}")
                 else:
-                    yield own_line, [own]
-        for number, (line, _) in laid.items():
+                    yield overlay_line, [replacement]
+        for number, (line, _) in replacements.items():
             raise InvalidInput(self._path, line, f"i: expected the number of a request in {base.name}, got {number}")
 
     def _overlay(self) -> dict[int | None, tuple[int, Exchange]]:
         """Read the overlay's lines, by the number of the request."""
-        laid: dict[int | None, tuple[int, Exchange]] = {}
+        replacements: dict[int | None, tuple[int, Exchange]] = {}
         for first, exchanges in _decoded(LineDecoder[Exchange](self._path, Exchange, line=2), self._blocks):
             for line, exchange in enumerate(exchanges, first):
                 if exchange is None:
                     continue
-                if exchange.i in laid:
+                if exchange.i in replacements:
                     raise InvalidInput(self._path, line, f"i: expected each number once, got {exchange.i} again")
-                laid[exchange.i] = line, exchange
-        return laid
+                replacements[exchange.i] = line, exchange
+        return replacements
 
 
 def version_of(server: str) -> Version | None:
-    """The release line of a version that a file names; None if it is unknown. The main branch counts as the latest line."""
+    """Return the release line of a server's version, or None if it is unknown. The main branch counts as the latest line."""
     unreleased = _UNRELEASED.match(server)
-    if server.split(maxsplit=1)[:1] == ["main"] or (unreleased and int(unreleased[1]) * 100 + int(unreleased[2]) > max(Version)):
+    is_main = server.split(maxsplit=1)[:1] == ["main"]
+    if is_main or (unreleased and int(unreleased[1]) * 100 + int(unreleased[2]) > max(Version)):
         return max(Version)
     return _RELEASE_LINES.get(".".join(server.split(".")[:2]))
 
 
 def _opened(path: str, blocks: Iterator[bytes]) -> tuple[Recording | None, Iterable[bytes]]:
-    """Read the first line (None if it is a case already), and return the lines to judge."""
+    """Return the header (None if the first line is a case already), and the lines to check."""
     line, head, rest = first_line(blocks)
     before = b"\n" * (line - 1)
     if _is_case(head):
@@ -158,7 +164,7 @@ def _exchanges(path: str, recording: Recording, blocks: Iterable[bytes]) -> Iter
 def _counted(
     decoder: LineDecoder[Numbered], blocks: Iterable[bytes], name: str, expected: int | None
 ) -> Iterator[tuple[int, list[Numbered | None]]]:
-    """The events of a recording, numbered 0, 1, 2...; Incomplete if there are fewer than the first line counts."""
+    """Yield the events of a trace, which must be numbered from 0. Raises Incomplete if there are fewer than `expected`."""
     count = 0
     try:
         for first, events in _decoded(decoder, blocks):

@@ -1,6 +1,9 @@
-"""The types of recorded requests and answers: one JSON object a line (docs/recorded-answers.md describes the format).
+"""The JSON schema of recorded requests to etcd and their responses, as msgspec types (docs/recorded-answers.md).
 
-Fields have their protobuf names, and are left out where they have proto3's default. Bytes are strings whose code points are the
+They mirror the messages of etcd's gRPC API. Files of the format `etcd-answers` have one such object per line, and Runs of etcd
+embed the same messages.
+
+Fields have their protobuf names, and are omitted where they have proto3's default. Bytes are strings whose code points are the
 bytes. Enums are names, or numbers where etcd has no name.
 """
 
@@ -213,7 +216,7 @@ class LeaseLeasesResponse(_Message):
 
 
 class _Exchange(Struct, gc=False, forbid_unknown_fields=True, tag_field="op", kw_only=True):
-    """A request and its answer, which is a response or an error. `i` counts them from 0."""
+    """A request with its response or error. `i` counts the exchanges from 0."""
 
     i: Natural | None = None
     err: Error | None = None
@@ -276,7 +279,7 @@ Exchange = Range | Put | DeleteRange | Txn | Compact | LeaseGrant | LeaseRevoke 
 class Case(Struct, forbid_unknown_fields=True, kw_only=True):
     """A line of a file of cases: each has a new server, which may panic in the last step.
 
-    The result of a restart after that is recorded, but not judged.
+    The result of a restart after that is recorded, but not checked.
     """
 
     case: str
@@ -331,7 +334,7 @@ class _Step(Struct, forbid_unknown_fields=True, tag_field="do", kw_only=True):
 
 
 class Request(_Step, tag="kv"):
-    """A request outside the stream. `exchange` is the line of such a request, as in the recordings of answers."""
+    """A request outside the watch stream."""
 
     op: str
     req: Raw
@@ -340,8 +343,9 @@ class Request(_Step, tag="kv"):
     server_chose_id: bool = False
 
     def exchange(self) -> bytes:
-        answer = {name: raw for name, raw in (("resp", self.resp), ("err", self.err)) if raw}
-        return encode({"op": self.op, "req": self.req, "server_chose_id": self.server_chose_id, **answer})
+        """Return the request and its outcome as the line of an `Exchange`."""
+        outcome = {name: raw for name, raw in (("resp", self.resp), ("err", self.err)) if raw}
+        return encode({"op": self.op, "req": self.req, "server_chose_id": self.server_chose_id, **outcome})
 
 
 class Create(_Step, tag="create"):

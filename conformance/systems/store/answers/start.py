@@ -1,4 +1,8 @@
-"""Recordings begin with an empty store. One of a store that was in use before shows it in its first answers."""
+"""Detects that responses were recorded from an etcd that was not empty at the start.
+
+The replay on the reference assumes an empty store. If the real one already had revisions or leases, its first responses differ
+for that reason alone. The checker then reports invalid input instead of blaming the server.
+"""
 
 from __future__ import annotations
 
@@ -18,10 +22,10 @@ _OF_LEASES = (LeaseGrantResponse, LeaseKeepAliveResponse, LeaseLeasesResponse, L
 
 
 class Start:
-    """What the answers prove about the store before the first request.
+    """What the responses prove about the store before the first request.
 
-    `was_in_use` if one differs from the reference's because the store had revisions or leases. An equal one proves that it had
-    none, so later differences have another cause.
+    `was_in_use` is set if a response differs from the reference's because the store had revisions or leases. An equal one
+    proves that it had none, so later differences have another cause.
     """
 
     def __init__(self) -> None:
@@ -29,36 +33,36 @@ class Start:
         self._had_no_revision = self._had_no_lease = False
 
     def learn(
-        self, is_equal: bool, expected: Response | StoreError, seen: Response | None, err: Error | None, revision: int
+        self, is_equal: bool, expected: Response | StoreError, got: Response | None, err: Error | None, revision: int
     ) -> None:
-        """Take an answer and the reference's, whose revision is `revision`."""
+        """Consider a recorded response or error, and that of the reference, whose store is at `revision`."""
         if is_equal:
             self._had_no_revision |= not isinstance(expected, StoreError)  # each response has the revision
             self._had_no_lease |= isinstance(expected, _OF_LEASES)
         else:
-            shows_revision = _revision_of(seen) > revision or _is(err, ErrCompacted)
-            shows_lease = _shows_lease(expected, seen, err)
-            self.was_in_use = (shows_revision and not self._had_no_revision) or (shows_lease and not self._had_no_lease)
+            has_extra_revision = _revision_of(got) > revision or _is(err, ErrCompacted)
+            has_extra_lease = _shows_lease(expected, got, err)
+            self.was_in_use = (has_extra_revision and not self._had_no_revision) or (has_extra_lease and not self._had_no_lease)
 
     def learn_from_watch(self, difference: Difference | None) -> None:
-        """Take the first responses of a watch stream, or where one differs."""
+        """Consider the first responses of a watch stream: their difference, or None if they are equal."""
         if difference is None:
             self._had_no_revision = True
         elif difference.field.endswith(".header.revision") and not self._had_no_revision:
             self.was_in_use = int(difference.seen) > int(difference.expected)
 
 
-def _shows_lease(expected: Response | StoreError, seen: Response | None, err: Error | None) -> bool:
-    """Whether a lease is there that the reference has not."""
-    if isinstance(expected, LeaseLeasesResponse) and isinstance(seen, LeaseLeasesResponse):
-        return not set(seen.leases) <= set(expected.leases)
-    if isinstance(expected, (LeaseKeepAliveResponse, LeaseTimeToLiveResponse)) and isinstance(seen, type(expected)):
-        return expected.ttl <= 0 < seen.ttl
-    return _is(err, ErrLeaseExist) or (isinstance(expected, ErrLeaseNotFound) and seen is not None)
+def _shows_lease(expected: Response | StoreError, got: Response | None, err: Error | None) -> bool:
+    """Return whether the recorded server has a lease that the reference lacks."""
+    if isinstance(expected, LeaseLeasesResponse) and isinstance(got, LeaseLeasesResponse):
+        return not set(got.leases) <= set(expected.leases)
+    if isinstance(expected, (LeaseKeepAliveResponse, LeaseTimeToLiveResponse)) and isinstance(got, type(expected)):
+        return expected.ttl <= 0 < got.ttl
+    return _is(err, ErrLeaseExist) or (isinstance(expected, ErrLeaseNotFound) and got is not None)
 
 
-def _revision_of(seen: Response | None) -> int:
-    return 0 if seen is None or seen.header is None else seen.header.revision
+def _revision_of(response: Response | None) -> int:
+    return 0 if response is None or response.header is None else response.header.revision
 
 
 def _is(err: Error | None, error: type[StoreError]) -> bool:
