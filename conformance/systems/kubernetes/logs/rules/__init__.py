@@ -1,4 +1,15 @@
-"""The rules of the API and of its components, each checked once against the history, whatever the source of a line."""
+"""The rules that check the history of objects from logs, whichever kind of log a line has come from.
+
+Each is a class with hooks that judge.py calls; start with rule.py. Unlike the shared rules of kubernetes/rules/, they are made
+for logs with gaps: they report only what the given lines prove. facts/properties.py lists their properties.
+
+- The store: revisions.py, succession.py, existence.py, effects.py and rejections.py. definitions.py helps with custom
+  resources, and heartbeats.py is a fast path.
+- Lists and watches: lists.py, events.py and completeness.py.
+- Scheduling and admission: bindings.py, capacity.py, quotas.py and addresses.py, with the accounting of ledger.py.
+- Leases: elections.py, leaders.py, renewals.py and evictions.py.
+- controllers.py runs the shared rules where the logs are complete enough, and invariants.py runs users' invariants.
+"""
 
 from kubeproof.conformance.systems.kubernetes.logs.rules.addresses import Addresses
 from kubeproof.conformance.systems.kubernetes.logs.rules.bindings import Bindings

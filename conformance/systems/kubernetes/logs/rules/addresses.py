@@ -1,4 +1,8 @@
-"""No two Services have the same cluster IP."""
+"""Checks `unique_cluster_ip` in logs: no two Services have the same cluster IP at the same time.
+
+A ledger (ledger.py) counts the Services that hold each address. A second holder is at first only a suspicion, because the logs
+may lack the deletion of the first. It becomes a violation once they prove that both have existed together.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,7 @@ ID = "unique_cluster_ip"
 
 
 class Addresses(Rule):
-    """Each address is a resource of which there is one."""
+    """Treats each address as a resource with a limit of 1."""
 
     resources = ("services",)
 
@@ -25,7 +29,7 @@ class Addresses(Rule):
             return
         spec = version.object.spec
         ledger = self._ledger
-        addresses = {each: 1 for each in (spec.cluster_ip, *(spec.cluster_ips or ())) if each not in ("", "None")}
+        addresses = {ip: 1 for ip in (spec.cluster_ip, *(spec.cluster_ips or ())) if ip not in ("", "None")}
         claim = ledger.claims.get(version.life)
         if claim is not None and claim.amounts == addresses:
             claim.version = version

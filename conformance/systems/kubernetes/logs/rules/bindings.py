@@ -1,4 +1,9 @@
-"""An accepted binding appears in its pod, once and permanently, and names a node that exists."""
+"""Checks pod bindings in logs: a pod is bound once (`bind_once`), and to a node that exists (`bind_to_existing_node`).
+
+A binding shows in two ways: as a pod's version with a nodeName, and as an accepted request to pods/binding, whose response has
+no resourceVersion. This rule compares versions with each other, and each accepted request with the versions before and after
+it. So it also finds a binding that was acknowledged and then lost.
+"""
 
 from __future__ import annotations
 
@@ -29,13 +34,13 @@ class Bindings(Rule):
         life = version.life
         if type(pod) is not Pod or known is None or type(known.object) is not Pod:
             return
-        was = known.object.spec.node_name
+        old_node = known.object.spec.node_name
         node = pod.spec.node_name
-        if was:
+        if old_node:
             self.checked(ONCE)
-            if node != was:
-                reason = f"pod {life.name} is on {was}, and then on {node or 'no node'}"
-                lines = (known.place, f"{life.name} is on {was}"), (version.place, f"{life.name} is on {node or 'no node'}")
+            if node != old_node:
+                reason = f"pod {life.name} is on {old_node}, and then on {node or 'no node'}"
+                lines = (known.place, f"{life.name} is on {old_node}"), (version.place, f"{life.name} is on {node or 'no node'}")
                 self.violated(ONCE, reason, *lines, is_certain=self.history.has_lost_nothing)
             return
         if life.binding is not None:
@@ -52,37 +57,38 @@ class Bindings(Rule):
         if node is None or node.life.is_retired or node.at > window.first:
             self._check_deleted_node(outcome, window)
         versions = self.history.versions("pods", name, window.first)
-        own = [each for each in versions if each.life.uid == outcome.uid or not outcome.uid]
-        if not own or own[-1].life is not own[0].life:
+        pod_versions = [candidate for candidate in versions if candidate.life.uid == outcome.uid or not outcome.uid]
+        # The logs have no version of the pod, or several pods have had its name.
+        if not pod_versions or pod_versions[-1].life is not pod_versions[0].life:
             self._check_twice(self._unplaced.pop((name, outcome.uid), None), outcome)
             if outcome.uid:
                 self._unplaced[name, outcome.uid] = outcome
                 if len(self._unplaced) > REMEMBERED:
                     del self._unplaced[next(iter(self._unplaced))]
             return
-        life = own[0].life
+        life = pod_versions[0].life
         self._check_twice(life.binding or self._unplaced.pop((name, outcome.uid), None), outcome)
         life.binding = outcome
-        if own[0].at <= window.first and (was := node_of(own[0])):
+        if pod_versions[0].at <= window.first and (old_node := node_of(pod_versions[0])):
             self.violated(
                 ONCE,
-                f"pod {name} is bound to {outcome.node}, although it is on {was}",
-                (own[0].place, f"{name} is on {was}"),
+                f"pod {name} is bound to {outcome.node}, although it is on {old_node}",
+                (pod_versions[0].place, f"{name} is on {old_node}"),
                 (request.place, f"{name} is bound to {outcome.node} at {time_text(request.began)}"),
                 is_certain=partial(self.clocks.confirms, window._replace(before=None)),
             )
-        for version in own:
+        for version in pod_versions:
             self._check_after(version, outcome, window)
 
     def _check_twice(self, first: Outcome | None, second: Outcome) -> None:
         if first is None or (first.request.began, first.ended, first.node) == (second.request.began, second.ended, second.node):
             return  # a line may be in a log twice
-        lines = [(each.request.place, f"{each.name} is bound to {each.node}") for each in (first, second)]
+        lines = [(binding.request.place, f"{binding.name} is bound to {binding.node}") for binding in (first, second)]
         reason = f"pod {second.name} is bound to {first.node} and to {second.node}"
         self.violated(ONCE, reason, *lines, is_certain=self.history.has_lost_nothing)
 
     def _check_after(self, version: Version, binding: Outcome, window: Window) -> None:
-        """A version has the node of the binding, unless it may have ended before that."""
+        """Check that a version of a pod has the binding's node, unless the version may have been replaced before the binding."""
         node = node_of(version)
         request = binding.request
         if node is None:
@@ -97,6 +103,8 @@ class Bindings(Rule):
         else:
             property_ = "watch_reliable" if version.streams else "acknowledged_write_is_kept"
             state = "is on no node afterwards"
+            # An unbound version is wrong only if it has outlived the binding: it is the last one, was read later, or has
+            # lasted.
             if version.change == facts.DELETED:
                 is_certain = always
             elif version.read is not None and self.clocks.precedes(request, version.read):
@@ -118,7 +126,7 @@ class Bindings(Rule):
         )
 
     def _check_node(self, version: Version, unbound: Version, node: str) -> None:
-        """A scheduler may not have observed yet that a node was just deleted, so only a node that never existed counts here."""
+        """Check that a pod's node has ever existed. A scheduler may not have observed yet that it was just deleted."""
         if not self.history.knows_all("nodes", unbound.at, version.at):
             return
         self.checked(EXISTING)
@@ -135,7 +143,7 @@ class Bindings(Rule):
         if are_all and not versions:
             reason = f"pod {binding.name} is bound to {binding.node}, which does not exist"
             self.violated(EXISTING, reason, line, is_certain=partial(self.clocks.confirms, window))
-        elif versions and all(each.life is versions[0].life for each in versions):
+        elif versions and all(version.life is versions[0].life for version in versions):
             life = versions[0].life
             deletion = versions[-1].write if life.removal else life.absence and life.absence.request
             if deletion and deletion.verb == "delete" and request.began - deletion.ended > CLOCKS_DIFFER_S:
@@ -149,5 +157,5 @@ class Bindings(Rule):
 
 
 def node_of(version: Version) -> str | None:
-    """The node of a pod; None if the logs do not have the content of this version."""
+    """Return a pod's nodeName, or None if the logs do not have the content of this version."""
     return version.object.spec.node_name if isinstance(version.object, Pod) else None

@@ -1,4 +1,8 @@
-"""The pods that are bound to a node request no more than it can allocate."""
+"""Checks `bind_within_capacity` in logs: a binding does not make a node's pods request more than it can allocate.
+
+That happens, for example, while two schedulers are active. A ledger for each node (ledger.py) sums the requests of its pods.
+The logs may lack a pod's deletion, so an excess is a violation only once they prove that enough of these pods were still there.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +19,10 @@ ID = "bind_within_capacity"
 
 
 class Capacity(Rule):
-    """Only bindings are checked: a pod that is created with a node passes no scheduler, and its kubelet rejects it if need be.
+    """Checks only bindings. A pod that is created with a node passes no scheduler, and its kubelet rejects it if need be.
 
-    A scheduler may not have observed such a pod until it runs, nor that a node has shrunk or a pod has grown.
+    A scheduler may not have observed such a pod until it runs, nor that a node has shrunk or a pod has grown. So the rule
+    counts such a pod only once it runs, and uses a node's largest size and a pod's smallest.
     """
 
     resources = ("pods", "nodes")
@@ -48,12 +53,13 @@ class Capacity(Rule):
             claim = ledger.claims[life]
             claim.version = version
             if old is not None and new.metadata.generation != old.metadata.generation:
-                ledger.add(version, {name: min(each, claim.amounts.get(name, 0)) for name, each in _requests(new).items()})
+                ledger.add(version, {name: min(amount, claim.amounts.get(name, 0)) for name, amount in _requests(new).items()})
         elif version.change != facts.DELETED:
             is_bound = type(old) is Pod and not old.spec.node_name
             if is_bound or new.status.phase == "Running" or (old is None and version.change != facts.ADDED):
                 self._nodes[life] = node
-                self._ledgers[node].add(version, requests := _requests(new))
+                requests = _requests(new)
+                self._ledgers[node].add(version, requests)
                 if is_bound and node in self._allocatable:
                     self._check(version, node, requests)
 
@@ -85,7 +91,9 @@ class Capacity(Rule):
             return
 
     def _check_unlisted(self, version: Version, node: Version | None, requests: Amounts, limits: Amounts) -> None:
-        """A node has none of a resource that it does not list. A device plugin may add it in a version that no log has."""
+        """Suspect a pod that requests a resource which its node does not list. A device plugin may add it in an unlogged
+        version.
+        """
         resource = next((name for name, amount in requests.items() if amount and name not in limits and name != "pods"), None)
         if node is None or resource is None:
             return

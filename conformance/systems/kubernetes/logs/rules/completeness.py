@@ -1,4 +1,9 @@
-"""Every version is in each watch that goes on across its revision, and no watch falls silent."""
+"""Checks that recorded watches miss no change (`watch_reliable`), and do not stall (`watch_makes_progress`).
+
+For each version that any log has, `Completeness` looks up the watches that were open across its revision (facts/coverage.py),
+and requires that each has delivered it. `Progress` covers a watch that never got that far, although it stayed open while other
+watches of its server went on (facts/silence.py).
+"""
 
 from __future__ import annotations
 
@@ -13,7 +18,11 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Share
 
 
 class Completeness(Rule):
-    """A write that no watch has is lost, unless a later line proves that the store has kept it: then the watches are wrong."""
+    """Finds versions that are missing in watches, and decides whom to blame.
+
+    A write that no watch has counts as lost by the store. But if another line proves that the store has kept it, the watches
+    are wrong.
+    """
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
@@ -39,8 +48,8 @@ class Completeness(Rule):
             self.checked("acknowledged_write_is_kept")
         if version.write is not None or len(expected) > 1 or version.first.stream not in expected:
             self.checked("watch_reliable")
-        missing = ", ".join(self._coverage.names[each] for each in expected if each not in version.streams)
-        is_not_stored = any(self._coverage.names[each] == ETCD for each in expected) and not version.streams
+        missing = ", ".join(self._coverage.names[number] for number in expected if number not in version.streams)
+        is_not_stored = any(self._coverage.names[number] == ETCD for number in expected) and not version.streams
         if missing and version.witness is not None and not (is_not_stored and version.write):
             self._report(version, missing, version.witness.place)
         elif missing:
@@ -63,15 +72,16 @@ class Completeness(Rule):
             self.violated("watch_reliable", reason, (version.place, "it exists and matches the selectors"))
 
     def _check_held(self, version: Version, before: Version) -> None:
-        """Whatever its selector, a watch that has an object delivers its next change: as MODIFIED, or else as DELETED."""
+        """Check that a watch which has an object delivers its next change, as MODIFIED or DELETED, whatever its selector."""
         for number, leg in before.holders:
             stream = self._coverage.opened.get(number)
             if stream is not None and version.at <= stream.leg_ends[leg] and number not in version.streams:
                 self._report(version, stream.name, version.place)
 
-    def _decide(self, version: Version, missing: str, next_: Version | None) -> None:
-        if next_ is not None and next_.write is not None and next_.write.expected == version.at:
-            self._report(version, missing, next_.write.place)
+    def _decide(self, version: Version, missing: str, following: Version | None) -> None:
+        """Blame the watches if the object's next write builds on the missing version, and otherwise the store."""
+        if following is not None and following.write is not None and following.write.expected == version.at:
+            self._report(version, missing, following.write.place)
             return
         reason = f"the write of {version.what} with resourceVersion {version.at} is lost: it is missing in {missing}"
         self.violated("acknowledged_write_is_kept", reason, (version.place, f"it was accepted with resourceVersion {version.at}"))
@@ -83,7 +93,7 @@ class Completeness(Rule):
 
 
 class Progress(Rule):
-    """A watch that catches up, or that is replaced by a new list, was only delayed."""
+    """Reports a stalled watch that has missed a change. One that catches up, or is replaced by a new list, was only delayed."""
 
     @property
     def applies(self) -> bool:
@@ -91,7 +101,9 @@ class Progress(Rule):
 
     @cached_property
     def _silent(self) -> list[Stream]:
-        return [each for each in self.history.coverage.opened.values() if each.overdue and each.overdue.at > each.reached]
+        return [
+            stream for stream in self.history.coverage.opened.values() if stream.overdue and stream.overdue.at > stream.reached
+        ]
 
     def changed(self, version: Version, _known: Version | None) -> None:
         for stream in self._silent:

@@ -1,4 +1,9 @@
-"""Checks the rules of rules/ on the writes in logs: those about controllers, the scheduler and admission."""
+"""The adapter that runs the shared rules of kubernetes/rules/ on logs: those about controllers, the scheduler and admission.
+
+These rules expect a complete stream of writes. `Controllers` passes the history to history/tallies.py, in a worker process if
+the logs are long, which reconstructs the writes and returns those that seem wrong. At the end it decides about each: it is a
+violation only if the logs have all writes of the kinds that the rule has read, and no former leader was still active.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +54,7 @@ UNREAD = frozenset({EVENTS, "leases"})
 
 def rules_for_logs() -> list[Rule]:
     """Return the rules that need nothing but writes, except for guarantees that this folder checks even in logs with gaps."""
-    own = {id_ for each in PROPERTIES for id_ in find_ids(each.id)}
+    own = {id_ for property_ in PROPERTIES for id_ in find_ids(property_.id)}
     on_writes = [rule for rule in rules_with() if {*rule.kinds} - {CONVERGED, RESPONSE, FORBIDDEN}]
     return [rule for rule in on_writes if rule.id not in own]
 
@@ -86,7 +91,7 @@ class Controllers(of_logs.Rule):
 
     @contextmanager
     def use_worker(self, check: Callable[[], None]) -> Iterator[None]:
-        """Let another process check the writes, while this one goes on with the history. The logs must be read."""
+        """Have a worker process check the writes, while this one continues with the history. All logs must have been read."""
         with fork_consumer(self._tallies, Notice, check) as self._consumer:
             yield
 
@@ -105,7 +110,7 @@ class Controllers(of_logs.Rule):
             self._sequencer.take_outcome(Outcome(write.ended, write, facts.REMOVED, life.resource, life.name, life.uid))
 
     def note_heartbeat(self, version: Version, _before: Version) -> None:
-        """A heartbeat only bounds the times of earlier versions."""
+        """Use a node's heartbeat only to bound the times of earlier versions."""
         if self._sequencer.untimed and version.write is not None:
             self._sequencer.pass_write(version.write)
 
@@ -177,13 +182,16 @@ class Controllers(of_logs.Rule):
         time = suspect.time
         margin = suspect.lag_s + CLOCKS_DIFFER_S
         component = SCHEDULER if suspect.actor == SCHEDULER else "controller-manager"
-        if any(each.name.endswith(component) and abs(time - each.ended) <= margin + RENEW_DEADLINE_S for each in self._rejected):
+        if any(
+            renewal.name.endswith(component) and abs(time - renewal.ended) <= margin + RENEW_DEADLINE_S
+            for renewal in self._rejected
+        ):
             return True
         if ONE_LEADER in self.findings.obstacles:  # the candidates cannot be told apart
             tenures = [tenure for tenure in self.tenures if tenure.lease.endswith(component)]
             return any(0 <= time - tenure.first.time <= LONGEST_LAG_S for tenure in tenures[1:])
-        former = [each for each in self.unfenced.values() if each.lease.endswith(component)]
-        return any(min(each.writes).time - margin <= time <= each.latest + margin for each in former)
+        former = [unfenced for unfenced in self.unfenced.values() if unfenced.lease.endswith(component)]
+        return any(min(leader.writes).time - margin <= time <= leader.latest + margin for leader in former)
 
     def _find_incomplete(self, tally: Tally, first: int, last: int) -> str:
         """Return the kinds of which neither watches nor audit logs have all writes between two revisions."""
@@ -194,6 +202,7 @@ class Controllers(of_logs.Rule):
         return ", ".join(kind for kind in unaudited if not self.history.coverage.covers(kind, "", first - 1, last))
 
     def _find_lack(self, tally: Tally) -> str:
+        """Return why a rule cannot be reported as holding, or ""."""
         if not self.history.has_lost_nothing():
             return "the store has lost writes"
         if tally.skipped:

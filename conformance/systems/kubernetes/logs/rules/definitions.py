@@ -1,6 +1,8 @@
-"""What a CustomResourceDefinition explains of the differences between two sightings of one version of its object.
+"""Decides whether a CustomResourceDefinition explains why two copies of one version of a custom object differ.
 
-A server applies the current defaults and prunes unknown fields whenever it reads a custom object, at the old resourceVersion.
+Normally one resourceVersion has one content. But a server applies the current schema's defaults and prunes unknown fields
+whenever it reads a custom object, without a new resourceVersion. So after a change of the schema the same version may look
+different, and revisions.py asks here before it reports a violation.
 """
 
 from __future__ import annotations
@@ -22,14 +24,14 @@ _BUILT_IN = re.compile(
 
 
 def find_definition(sighting: Sighting) -> str:
-    """The name of the definition of a custom object, or ""."""
+    """Return the name of the definition of a custom object, or "" for a built-in one."""
     plural, _, group = sighting.resource.partition(".")
     group = group or sighting.form.rpartition("/")[0]
     return "" if _BUILT_IN.fullmatch(group) else f"/{plural}.{group}"
 
 
 def values_to_explain(first: Sighting, difference: Difference) -> list[Any]:
-    """The values of which one must come from a schema, as a default or as None by pruning. Empty if none can."""
+    """Return the values of which one must come from a schema, as a default or as None by pruning. It is empty if none can."""
     has_both = difference.first is not None and difference.second is not None
     is_stored = first.source == facts.WRITE or (has_both and first.change in (facts.ADDED, facts.MODIFIED))
     if difference.path[0] == "metadata" or (is_stored and has_both):
@@ -40,7 +42,9 @@ def values_to_explain(first: Sighting, difference: Difference) -> list[Any]:
 def explains(definition: bytes, path: Path, value: Any) -> bool:
     """Whether a server with this definition may return a value that is not stored."""
     versions = _child(_child(msgspec.json.decode(definition), "spec"), "versions")
-    for version in versions if isinstance(versions, list) else ():
+    if not isinstance(versions, list):
+        return False
+    for version in versions:
         schema = _child(_child(version, "schema"), "openAPIV3Schema")
         for key in path:
             if isinstance(_child(schema, "default"), dict | list) and value is not None:
@@ -48,13 +52,15 @@ def explains(definition: bytes, path: Path, value: Any) -> bool:
             if schema is not None:
                 schema = _field_of(schema, key)
         default = _child(schema, "default")
-        if schema is None if value is None else default == value or isinstance(default, dict | list):
+        is_pruned = value is None and schema is None
+        is_defaulted = value is not None and (default == value or isinstance(default, dict | list))
+        if is_pruned or is_defaulted:
             return True
     return False
 
 
 def _field_of(schema: Any, key: str | int) -> Any:
-    """The schema of a field; None if it is pruned."""
+    """Return the schema of a field, or None if it is pruned."""
     unknown = schema if _child(schema, "x-kubernetes-preserve-unknown-fields") else None
     if isinstance(key, int):
         return _child(schema, "items") or unknown

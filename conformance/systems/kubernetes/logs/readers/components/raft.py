@@ -1,4 +1,9 @@
-"""Checks what the ordinary logs of Raft can prove: who has led which term, and what each member has kept on its disk."""
+"""Checks the safety properties of Raft that the ordinary logs of its members can disprove.
+
+For etcd and hashicorp/raft, no term may have two leaders. For etcd also: a member's term never falls, it votes once in a term
+and only for an up-to-date candidate, and it keeps its stored entries across restarts. The checks allow for a crash between
+logging a change and storing it. logs/ordinary.py calls them for each cluster that members.py has found.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,10 @@ class Witness(NamedTuple):
 
 
 def witnesses(cluster: Cluster) -> Iterator[Witness]:
-    """In the order of time. Before version 1.7, hashicorp/raft names the term only when it becomes a candidate."""
+    """Yield the lines that name a leader, in the order of time.
+
+    Before version 1.7, hashicorp/raft names the term only when it becomes a candidate.
+    """
     candidacies: dict[str, int | None] = {}
     for member, entry in cluster.entries():
         if entry.kind is Kind.ENTERS:
@@ -40,7 +48,7 @@ def witnesses(cluster: Cluster) -> Iterator[Witness]:
 
 
 def check_cluster(cluster: Cluster, outcomes: Outcomes) -> None:
-    """No rule here compares the clocks of two members."""
+    """Run all checks on one cluster. None of them compares the clocks of two members."""
     _check_leaders(cluster, outcomes)
     for member, processes in cluster.members.items():
         if processes[0].is_etcd:
@@ -50,7 +58,7 @@ def check_cluster(cluster: Cluster, outcomes: Outcomes) -> None:
 
 
 def check_strangers(clusters: Sequence[Cluster], outcomes: Outcomes) -> None:
-    """Two leaders of a term are in doubt if the logs do not tell whether they are in one cluster of hashicorp/raft."""
+    """Put `election_safety` in doubt if a term of hashicorp/raft has two wins, which may or may not be in one cluster."""
     first: dict[tuple[str, int], tuple[Cluster, Witness]] = {}
     for cluster in clusters:
         if not cluster.logger:
@@ -75,24 +83,23 @@ def _check_leaders(cluster: Cluster, outcomes: Outcomes) -> None:
         by_term.setdefault(witness.term, {}).setdefault(witness.leader, witness)
     for term, leaders in by_term.items():
         if len(leaders) > 1:
-            names = [cluster.name(each) for each in leaders]
-            lines = [
-                (
-                    each.entry,
-                    f"{cluster.name(each.member)} {'wins' if each.member == each.leader else f'follows {name} in'} term {term}",
-                )
-                for each, name in zip(leaders.values(), names, strict=True)
-            ]
+            names = [cluster.name(leader) for leader in leaders]
+            lines = []
+            for witness, name in zip(leaders.values(), names, strict=True):
+                action = "wins" if witness.member == witness.leader else f"follows {name} in"
+                lines.append((witness.entry, f"{cluster.name(witness.member)} {action} term {term}"))
             outcomes.violated(ELECTION_SAFETY, f"{' and '.join(names)} are both leader of term {term}", *lines)
 
 
 def _check_terms(name: str, processes: Sequence[Process], outcomes: Outcomes) -> None:
+    """Check that a member's term never falls. After a restart, only the last term that it had certainly `stored` counts."""
     last: Entry | None = None
     stored: Entry | None = None
     for process in processes:
         for entry in process.entries:
             if entry.term is None:
-                stored = last if entry.kind is Kind.STOPS else stored
+                if entry.kind is Kind.STOPS:
+                    stored = last
                 continue
             if last is not None and entry.time >= last.time:
                 outcomes.checked.add(MONOTONE_TERM)
@@ -101,16 +108,19 @@ def _check_terms(name: str, processes: Sequence[Process], outcomes: Outcomes) ->
                     stored = None
             # etcd logs a term before it stores it. By the time that it knows the leader, it has had a message of that term.
             last = entry
-            stored = entry if entry.kind in (Kind.START, Kind.KNOWS) else stored
+            if entry.kind in (Kind.START, Kind.KNOWS):
+                stored = entry
 
 
-def _report_term(name: str, entry: Entry, had: Entry | None, outcomes: Outcomes) -> None:
-    if had is None or (had.term or 0) <= (entry.term or 0):
+def _report_term(name: str, entry: Entry, earlier: Entry | None, outcomes: Outcomes) -> None:
+    if earlier is None or (earlier.term or 0) <= (entry.term or 0):
         why = f"{name} restarts in term {entry.term}, but may have crashed before it had stored the next one"
         outcomes.obstacles.setdefault(MONOTONE_TERM, why)
         return
     now = f"{name} {'restarts' if entry.kind is Kind.START else 'is'} in term {entry.term}"
-    outcomes.violated(MONOTONE_TERM, f"{now} after term {had.term}", (had, f"{name} is in term {had.term}"), (entry, now))
+    outcomes.violated(
+        MONOTONE_TERM, f"{now} after term {earlier.term}", (earlier, f"{name} is in term {earlier.term}"), (entry, now)
+    )
 
 
 def _check_votes(cluster: Cluster, member: str, outcomes: Outcomes) -> None:
@@ -129,24 +139,34 @@ def _check_votes(cluster: Cluster, member: str, outcomes: Outcomes) -> None:
             first = votes.setdefault(entry.term, vote)
             unsent = {entry.term}
             if first[0] != vote[0]:
-                both = [(each, f"{name} votes for {cluster.name(candidate)}") for candidate, each in (first, vote)]
+                both = [(line, f"{name} votes for {cluster.name(candidate)}") for candidate, line in (first, vote)]
                 reason = f"{name} votes for {cluster.name(first[0])} and for {cluster.name(vote[0])} in term {entry.term}"
                 outcomes.violated(ONE_VOTE, reason, *both)
-        for term in unsent:  # a vote that a crash takes before it is stored was never sent
+        for term in unsent:  # The process may have crashed before it stored its last vote. Then it never sent it.
             del votes[term]
 
 
 def _check_log(name: str, processes: Sequence[Process], outcomes: Outcomes) -> None:
-    """A log goes back only by a truncation. etcd stores entries before the term, so a start in a term has all earlier ones."""
-    had: Entry | None = None
-    for entry in (each for process in processes for each in process.entries if each.last or each.kind is Kind.TRUNCATES):
+    """Check that a member's Raft log shrinks only by a logged truncation, and that it votes only for up-to-date candidates.
+
+    etcd stores entries before the term, so a member that starts in a term must have all entries that it had before.
+    """
+    previous: Entry | None = None
+    entries = [entry for process in processes for entry in process.entries if entry.last or entry.kind is Kind.TRUNCATES]
+    for entry in entries:
+        # `last` and `offered` are (term, index), or () if the line lacks them. So `() < x` tests that x is known.
         if entry.last and entry.commit > entry.last[1]:
             outcomes.violated(DURABLE, f"{name} has lost entries up to its commit index {entry.commit}", _cite_log(entry))
-        elif had and () < entry.last < had.last and (had.term or 0) <= (entry.term or 0) and had.time <= entry.time:
-            outcomes.violated(DURABLE, f"{name} has lost entries that it had stored", _cite_log(had), _cite_log(entry))
+        elif (
+            previous
+            and () < entry.last < previous.last
+            and (previous.term or 0) <= (entry.term or 0)
+            and previous.time <= entry.time
+        ):
+            outcomes.violated(DURABLE, f"{name} has lost entries that it had stored", _cite_log(previous), _cite_log(entry))
         if () < entry.offered < entry.last:
             outcomes.violated(UP_TO_DATE, f"{name} votes for a candidate whose log is behind its own", _cite_log(entry))
-        had = entry
+        previous = entry
 
 
 def _cite_log(entry: Entry) -> tuple[Entry, str]:

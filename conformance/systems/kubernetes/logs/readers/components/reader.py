@@ -1,4 +1,11 @@
-"""Reads the entries of ordinary logs, and notes the messages that cannot become one."""
+"""The entry point for parsing ordinary component logs: turns files into a `Log` of recognized entries for each process.
+
+sources.py gives `ComponentLogs` all text that is no audit log or watch. records.py splits it into records, and headers.py
+extracts the message, time and process of each. After the last file, `finished` completes the dates and names of all logs.
+
+A recognized message without a time or a subject cannot be checked. It is kept as `Unplaced`, so that it prevents a verdict of
+`holds`.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +71,7 @@ def has_entries(block: bytes) -> bool:
 
 
 class ComponentLogs:
-    """Takes files. `skipped` counts the messages that have not become entries."""
+    """Collects the entries of all files. `skipped` counts the recognized messages that could not become entries."""
 
     def __init__(self) -> None:
         self.skipped = 0
@@ -105,7 +112,8 @@ class ComponentLogs:
                 file.heading = Origin(file=record.file and f"{PurePath(path).stem}/{record.file}")
                 file.has_headings = file.is_by_hand = True
                 continue
-            for found, time, origin in read_line(record) if isinstance(record, str) else read_record(record):
+            messages = read_line(record) if isinstance(record, str) else read_record(record)
+            for found, time, origin in messages:
                 if found and found.pattern.kind is Kind.HEADING:
                     file.heading = Origin(file=found.groups["other"] or "")
                     file.is_by_hand = False
@@ -135,7 +143,7 @@ class ComponentLogs:
                 _append(log, _make_entry(log, line, found, time, origin.pid))
 
     def finished(self, near: float | None) -> list[Log]:
-        """All logs. Times without a year get that which puts them closest to the other lines, or to `near`."""
+        """Return all logs, with complete dates and names. `near` helps to choose the year of times that lack one."""
         logs = join_wrappers([log for log in self._logs.values() if log.entries])
         complete_dates(logs, near)
         name_logs(logs)
@@ -167,15 +175,17 @@ def _make_entry(log: Log, line: int, found: Found, time: Time, pid: str) -> Entr
         other = other.lower()
     entry = Entry(log, line, pattern.kind, *time, pid, groups.get("member") or "", int(term) if term else None, other, hint)
     if groups.get("last_term"):
-        entry.last = tuple(int(each) for name in ("last_term", "last_index") if (each := groups.get(name)))
-        entry.offered = tuple(int(each) for name in ("offered_term", "offered_index") if (each := groups.get(name)))
+        entry.last = tuple(int(digits) for name in ("last_term", "last_index") if (digits := groups.get(name)))
+        entry.offered = tuple(int(digits) for name in ("offered_term", "offered_index") if (digits := groups.get(name)))
         entry.commit = int(groups.get("commit") or 0)
     return entry
 
 
 def _append(log: Log, entry: Entry) -> None:
+    """Append an entry to its log, unless it only repeats a recent one."""
     if entry.kind is Kind.WORKS and log.entries and (log.entries[-1].kind, log.entries[-1].pid) == (Kind.WORKS, entry.pid):
-        entry = max(log.entries.pop(), entry, key=lambda each: each.time)  # Only the latest work of a process matters.
+        # Only the latest work of a process matters.
+        entry = max(log.entries.pop(), entry, key=lambda work: work.time)
     if entry.kind in _REPEATED:
         key = entry.hint, "" if entry.hint else entry.other
         first = log.bursts.get(key)
@@ -187,7 +197,7 @@ def _append(log: Log, entry: Entry) -> None:
 
 
 def _name_servers(log: Log) -> None:
-    """A log of hashicorp/raft without its server's address, as all in JSON are, stands for that server."""
+    """Use the log's name as the member's, if a log of hashicorp/raft lacks its server's address, as all in JSON do."""
     entries = [entry for entry in log.entries if entry.kind in (Kind.ENTERS, Kind.WINS)]
     if not any(entry.member for entry in entries):
         for entry in entries:

@@ -1,4 +1,9 @@
-"""Splits a file into records, and passes on those that may have a message: lines, JSON, CSV, or entries of many lines."""
+"""Detects the container format of an ordinary log, and splits the file into records.
+
+Users bring whatever their collector exports: plain lines, a JSON document, CSV, the multi-line entries of `journalctl -o
+verbose`, or the YAML of `gcloud logging read`. `find_records` tells these apart by the first lines, and yields each record as
+text or as flat fields for reader.py. For speed it skips nearly all records that have no keyword of messages.py.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ Blocks = Iterable[tuple[int, bytes]]
 """Whole lines, with the number of the first."""
 
 BEGINNING = 20
-"""The form of a file shows in so many lines, which may follow a prompt or a title."""
+"""The format of a file is detected from this many lines, since a prompt or a title may come first."""
 LONGEST_ENTRY = 1000
 """No record of journalctl or gcloud has more lines."""
 
@@ -68,21 +73,21 @@ def _split_lines(blocks: Blocks) -> Iterator[tuple[int, str]]:
 def read_lines(blocks: Blocks, *, has_headings: bool) -> Iterator[Record | tuple[int, Heading]]:
     """Yield the lines with keywords, and a few others for their times."""
     for number, block in blocks:
-        begins = find_keywords(block)
-        for begin in [*begins]:
-            if block.startswith(_OF_THE_RUNTIME, begin):  # Go prints no time, so that of the line before counts.
-                begins.add(block.rfind(b"\n", 0, max(0, begin - len(b"\r\n\r\n"))) + 1)
-        begins.update(block.rfind(b"\n", 0, at + 1) + 1 for sign in _WITH_ZONE if (at := block.find(sign)) >= 0)
+        line_starts = find_keywords(block)
+        for start in [*line_starts]:
+            if block.startswith(_OF_THE_RUNTIME, start):  # Go prints no time, so that of the line before counts.
+                line_starts.add(block.rfind(b"\n", 0, max(0, start - len(b"\r\n\r\n"))) + 1)
+        line_starts.update(block.rfind(b"\n", 0, at + 1) + 1 for sign in _WITH_ZONE if (at := block.find(sign)) >= 0)
         headings = dict(find_headings(block)) if has_headings else {}
         counted = 0
-        for begin in sorted({*begins, *headings}):
-            number += line_ends(block[counted:begin])
-            counted = begin
-            end = block.find(b"\n", begin)
-            if begin in headings:
-                yield number, headings[begin]
+        for start in sorted({*line_starts, *headings}):
+            number += line_ends(block[counted:start])
+            counted = start
+            end = block.find(b"\n", start)
+            if start in headings:
+                yield number, headings[start]
             else:
-                yield from _read_line(number, (block[begin:] if end < 0 else block[begin:end]).rstrip())
+                yield from _read_line(number, (block[start:] if end < 0 else block[start:end]).rstrip())
 
 
 def _read_line(number: int, line: bytes) -> Iterator[Record]:
@@ -100,20 +105,23 @@ def _read_line(number: int, line: bytes) -> Iterator[Record]:
 def _read_json(blocks: Blocks) -> Iterator[Record]:
     document = Document()
     for first, block in blocks:
-        begins = find_keywords(block)
-        begin = 0
+        keyword_lines = find_keywords(block)
+        offset = 0
         for number, line in enumerate(block.removesuffix(b"\n").split(b"\n"), first):
-            yield from document.take(number, line, has_keyword=begin in begins and b"auditID" not in line)
-            begin += len(line) + 1
+            yield from document.take(number, line, has_keyword=offset in keyword_lines and b"auditID" not in line)
+            offset += len(line) + 1
     yield from document.end()
 
 
 def _read_entries(blocks: Blocks, is_start: Callable[[str], object], decode: Callable[[list[str]], Fields]) -> Iterator[Record]:
-    """The lines of an entry that cannot be decoded are read one by one."""
+    """Yield the records of a format with multi-line entries. The lines of one that cannot be decoded are yielded one by one."""
     for first, lines in _group_lines(blocks, is_start):
         if has_keyword(" ".join(line.strip() for line in lines)):  # YAML folds long texts.
             fields = decode(lines) if is_start(lines[0]) else {}
-            yield from [(first, fields)] if fields else enumerate(lines, first)
+            if fields:
+                yield first, fields
+            else:
+                yield from enumerate(lines, first)
 
 
 def _group_lines(blocks: Blocks, is_start: Callable[[str], object]) -> Iterator[tuple[int, list[str]]]:
@@ -155,7 +163,7 @@ def _read_columns(title: str, delimiter: str) -> list[str]:
 
 
 def _read_table(blocks: Blocks, columns: list[str], delimiter: str) -> Iterator[Record]:
-    """The lines of a row that does not fit the columns are read one by one."""
+    """Yield the rows of a CSV file. The lines of a row that does not fit the columns are yielded one by one."""
     taken: list[tuple[int, str]] = []
 
     def take_lines() -> Iterator[str]:
@@ -179,6 +187,6 @@ def _read_table(blocks: Blocks, columns: list[str], delimiter: str) -> Iterator[
 
 
 def _decode_cell(column: str, cell: str) -> object:
-    """Grafana has the labels of a line as JSON in one cell."""
+    """Return a cell's text, or its object if it has JSON outside the message column, as Grafana has for the labels."""
     is_labels = cell.startswith("{") and not find_layout((column,)).texts
     return (decode_object(cell) or cell) if is_labels else cell

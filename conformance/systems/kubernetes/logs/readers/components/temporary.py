@@ -1,7 +1,8 @@
-"""Separates the temporary etcd of k3s and RKE2 from the member whose id it has.
+"""Recognizes the log lines of the temporary etcd that k3s and RKE2 start, so that the Raft checks can ignore them.
 
-At each restart, a server reads its certificates from an etcd that runs on a copy of its data, in `etcd-tmp`, with
-force-new-cluster (k3s, pkg/etcd/etcd.go, StartEmbeddedTemporary). That etcd elects itself, and is then discarded.
+At each restart, such a server reads its certificates from an etcd that runs on a copy of its data, in `etcd-tmp`, with
+force-new-cluster (k3s, pkg/etcd/etcd.go, StartEmbeddedTemporary). That etcd has the real member's id, elects itself, and is
+then discarded. Taken for the member, it would look like a second leader of a term.
 """
 
 from __future__ import annotations
@@ -26,7 +27,10 @@ def find_temporary(log: Log) -> set[Entry]:
 
 
 def _find_starts(entries: Sequence[Entry]) -> Iterator[int]:
-    """An excerpt may lack the lines that name the copy. Only these servers start etcd twice in one process."""
+    """Yield the index at which each temporary etcd starts.
+
+    An excerpt may lack the lines that name the copy. But only these servers start etcd twice in one process.
+    """
     forced: int | None = None
     starts = 0
     for index, entry in enumerate(entries):
@@ -71,7 +75,10 @@ def _is_win(entry: Entry) -> bool:
 
 
 def doubt_elections(logs: Iterable[Log], outcomes: Outcomes) -> None:
-    """An excerpt may lack both the copy's election and the member's start. A late win may then be the member's."""
+    """Put `election_safety` in doubt if an ignored win comes too late to be certainly that of the temporary etcd.
+
+    An excerpt may lack both the copy's election and the member's start.
+    """
     for log in logs:
         for first in _find_starts(log.entries):
             started = log.entries[first]

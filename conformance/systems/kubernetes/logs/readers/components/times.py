@@ -1,4 +1,9 @@
-"""Reads the times that loggers and collectors write, and makes one time of all that a line has."""
+"""Parses the timestamps in component logs: klog, ISO 8601, syslog in several languages, and epoch numbers.
+
+A line often has two: the process's own, which is exact but may lack year and zone, and the collector's, which is complete but
+only tells when the line arrived. `combine` takes the best of both for headers.py. What is still missing then, dates.py infers
+from other lines.
+"""
 
 from __future__ import annotations
 
@@ -96,7 +101,10 @@ def _parse(date: str, clock: str, zone: str | None = None, *, has_year: bool = T
 
 
 def _read_number(value: str | float) -> Time | None:
-    """zap counts seconds, Kubernetes milliseconds, journald microseconds, and Loki nanoseconds."""
+    """Return the time in an epoch number, whose size tells its unit.
+
+    zap counts seconds, Kubernetes milliseconds, journald microseconds, and Loki nanoseconds.
+    """
     with suppress(ValueError, OverflowError):
         for unit in (1, 1e3, 1e6, 1e9):
             if 1e8 <= (seconds := float(value) / unit) < 1e11:
@@ -114,7 +122,8 @@ def combine(inner: Time | None, outer: Time | None) -> Time | None:
     own = inner.seconds if inner.has_year else move_to_nearest_year(inner.seconds, outer.seconds)
     around = outer.seconds if outer.has_year else move_to_nearest_year(outer.seconds, own)
     inner = inner._replace(seconds=own, has_year=inner.has_year or outer.has_year)
-    zone = 0 if abs(around - own) <= LAG_S else min(ZONES_S, key=lambda each: abs(around - own - each))
+    # The two times differ by the offset between their zones, plus the collector's lag.
+    zone = 0 if abs(around - own) <= LAG_S else min(ZONES_S, key=lambda offset: abs(around - own - offset))
     lag = around - own - zone
     if abs(lag) > LAG_S:
         return inner
@@ -135,7 +144,7 @@ def move_to_nearest_year(time: float, near: float) -> float:
     date = datetime.fromtimestamp(time, UTC)
     year = datetime.fromtimestamp(near, UTC).year
     times = []
-    for each in (year - 1, year, year + 1):
+    for candidate_year in (year - 1, year, year + 1):
         with suppress(ValueError):  # 29 February
-            times.append(date.replace(year=each).timestamp())
-    return min(times, key=lambda each: abs(each - near), default=time)
+            times.append(date.replace(year=candidate_year).timestamp())
+    return min(times, key=lambda candidate: abs(candidate - near), default=time)

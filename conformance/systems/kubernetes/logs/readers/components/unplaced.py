@@ -1,4 +1,9 @@
-"""A message about leaders that was recognised and could not be placed may be the one that shows a violation."""
+"""Makes a verdict `unknown` if a relevant log line could not be used.
+
+A line such as "successfully acquired lease" is "unplaced" if it lacks its timestamp, or is cut off before it names its Lease or
+term. It might be the very line that shows a violation, so skipping it must not lead to `holds`. This module maps such lines to
+the properties that they concern, and tells the user how to save a better log.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +38,12 @@ _LACKING = {Kind.SOME_LEASE: "does not name its Lease", Kind.SOME_TERM: "does no
 def list_concerned(kinds: Collection[Kind]) -> list[str]:
     """Return the properties of Raft, that of Leases, or all if the kinds of the messages do not tell."""
     ids = {ONE_LEADER if kind in OF_LEASES else _PROPERTIES.get(kind) for kind in kinds} - {None}
-    of_raft = [] if ids == {ONE_LEADER} else [ELECTION_SAFETY, MONOTONE_TERM, ONE_VOTE]
-    return of_raft if ids and ONE_LEADER not in ids else [*of_raft, ONE_LEADER]
+    if ids == {ONE_LEADER}:
+        return [ONE_LEADER]
+    of_raft = [ELECTION_SAFETY, MONOTONE_TERM, ONE_VOTE]
+    if ids and ONE_LEADER not in ids:
+        return of_raft
+    return [*of_raft, ONE_LEADER]
 
 
 def doubt_unplaced(unplaced: Mapping[Kind, Unplaced], outcomes: Outcomes) -> None:

@@ -1,6 +1,8 @@
-"""Joins the two names that a journal has for a process that a script has started.
+"""Merges the two logs that journald shows for one process that a wrapper script has started.
 
-journald names its standard error after the script, and what it sends to the journal itself after its program.
+journald labels the process's standard error with the script's name, such as `start.sh[812]`, and what it sends to the journal
+directly with the program's, such as `etcd[812]`. reader.py would take these for two processes, so it calls `join_wrappers`
+after reading.
 """
 
 from __future__ import annotations
@@ -19,14 +21,14 @@ def join_wrappers(logs: Sequence[Log]) -> list[Log]:
     programs = {key: log for log in logs if not _is_wrapper(log) for key in _list_processes(log)}
     joined = []
     for log in logs:
-        same = {programs[key] for key in _list_processes(log) if key in programs} if _is_wrapper(log) else set()
-        if len(same) != 1:
+        matching = {programs[key] for key in _list_processes(log) if key in programs} if _is_wrapper(log) else set()
+        if len(matching) != 1:
             joined.append(log)
             continue
-        program = same.pop()
+        program = matching.pop()
         for entry in log.entries:
             entry.log = program
-        program.entries = sorted([*program.entries, *log.entries], key=lambda each: each.line)
+        program.entries = sorted([*program.entries, *log.entries], key=lambda item: item.line)
     return joined
 
 
