@@ -1,4 +1,9 @@
-"""What is explored: the objects of a user, and what they are expected to guarantee. All of it can be sent to another process."""
+"""`Problem`, the input of the search behind `kubeproof manifests`: the user's objects and the options that affect verdicts.
+
+`reading` builds it from the files, and `exploration` consumes it. It is self-contained and can be pickled, so that worker
+processes need no access to the files. With `--from`, it also has the deployed version, and the side effects of applying the new
+one (`Change`).
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from kubeproof.impl.release import MIXED, Release
 
 Scores = Literal["even", "any"]
 READABLE = tuple(kind for kind in KINDS if kind.plural in (*DECISIVE, "configmaps", "ingresses", "networkpolicies"))
-"""Other kinds, such as EndpointSlices, are not derived in a state: an invariant would find none, and hold in vain."""
+"""The kinds that users' invariants may read. States lack others, such as EndpointSlices, so an invariant would hold vacuously."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +36,7 @@ class Missing:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """What applying a version does that its objects do not tell."""
+    """The side effects of applying a version, which its objects alone do not reveal."""
 
     missing: tuple[Missing, ...] = ()
     written: tuple[Ref, ...] = ()
@@ -49,7 +54,7 @@ class Problem:
     old: tuple[Json, ...] | None = None
     """The version that is deployed. If it is given, it is what gets installed, and a rollout applies `objects`."""
     invariants: tuple[Invariant, ...] = ()
-    """They are resolved among the READABLE kinds."""
+    """The user's CEL invariants, whose kinds are resolved among `READABLE`."""
     single_replicas: bool = False
     """Whether a workload with one replica and no budget has to be available, too."""
     scores: Scores = "even"

@@ -1,4 +1,12 @@
-"""Reads all that an exploration starts from, and says what it has assumed and omitted."""
+"""Turns the files given to `kubeproof manifests` into a complete, validated set of objects to explore.
+
+Manifests rarely describe a whole cluster. `read_inputs` drives the modules of `inputs/` to fill the gaps: it decodes the
+objects, replaces known custom resources by built-in stand-ins, adds the objects that they refer to but lack, and generates
+nodes if there are none. With `--from` it does the same for the deployed version, and compares the two (`changing`).
+
+Everything that it assumes or omits on the way becomes a sentence in `Inputs`, so that the report can say what a verdict rests
+on. A *saved* object is one from a dump of a live cluster.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +49,7 @@ from kubeproof.impl.release import Release as KubernetesRelease
 
 NAMED_MAX = 5
 OF_NODES = ("Pod", "ReplicaSet", "ControllerRevision", "PersistentVolume", "CSINode", "VolumeAttachment")
-"""The saved objects that tell where pods run."""
+"""The kinds whose objects in a dump record where pods run."""
 ABOUT_PODS = ("PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
 
 
@@ -77,10 +85,10 @@ class Inputs:
     notes: tuple[str, ...] = ()
 
     def reason_to_accept(self, property_: str, event: str, refs: Iterable[Ref]) -> str | None:
-        """The user's reason to accept a violation that concerns these objects; None if it is not accepted."""
+        """Return the user's reason for accepting a violation that concerns these objects, or None if it is not accepted."""
         concerned = [*refs]
-        concerned += [each.owner for each in self.stand_ins if each.ref in concerned]
-        return next((each.reason for each in self.accepted if each.covers(property_, event, concerned)), None)
+        concerned += [stand_in.owner for stand_in in self.stand_ins if stand_in.ref in concerned]
+        return next((entry.reason for entry in self.accepted if entry.covers(property_, event, concerned)), None)
 
 
 def read_inputs(
@@ -111,32 +119,38 @@ def read_inputs(
     accepted = [*accepted]
     for ref, manifest in decoder.custom:
         accepted += read_annotations(ref, manifest.origin, manifest.metadata.get("annotations"))
-    if not any(template_of(each.value) for each in new):
+    if not any(template_of(found.value) for found in new):
         if unaccepted := find_unaccepted(expansion.left_out, accepted, ""):
             raise OnlyLeftOut(str(paths[0]), None, explain(unaccepted))
         if expansion.left_out:
             raise NoWorkload(str(paths[0]), None, "all its owners of pods are accepted as left_out: omit it from the check")
         problem = f"expected a Deployment, StatefulSet or DaemonSet, got {_contents(new, decoder)}"
-        if any(each.kind.name in ABOUT_PODS for each in new):
+        if any(found.kind.name in ABOUT_PODS for found in new):
             raise OnlyPolicies(str(paths[0]), None, problem)
         raise NoWorkload(str(paths[0]), None, problem)
-    said = [*decoder.remarks.values(), *[f"{each.owner} is explored as {each.ref}" for each in expansion.stand_ins]]
-    has_nodes = any(each.kind.name == "Node" for each in (*new, *old))
+    assumptions = [*decoder.remarks.values(), *[f"{found.owner} is explored as {found.ref}" for found in expansion.stand_ins]]
+    has_nodes = any(found.kind.name == "Node" for found in (*new, *old))
     if has_nodes and any(nodes):
-        option = "--nodes" if nodes.number else "--zones" if nodes.zones else "--node-size"
+        if nodes.number:
+            option = "--nodes"
+        elif nodes.zones:
+            option = "--zones"
+        else:
+            option = "--node-size"
         raise InvalidInput(option, None, "expected either this option or Nodes in the input, got both")
     if not has_nodes:
-        said += ["the input has no Nodes, so its pods are placed anew"] * any(map(_is_placed, (*new, *old)))
+        if any(map(_is_placed, (*new, *old))):
+            assumptions.append("the input has no Nodes, so its pods are placed anew")
         new = _unplaced(new)
         old = _unplaced(old)
     _require_predecessors(old, new)
-    refs = {each.ref for each in new}
+    refs = {found.ref for found in new}
     # What a cluster has stays when new manifests are applied to it. Its pods are only where the exploration starts.
-    kept = [each for each in old if each.ref not in refs and not is_pruned(each)]
+    kept = [found for found in old if found.ref not in refs and not is_pruned(found)]
     validate_needs(old, new)
     validate_needs(new, kept)
     added = environment.assumed([*old, *new])
-    shared = [each for each, _ in added]
+    shared = [found for found, _ in added]
     releases = Release(old, old_decoder.unread), Release(new, decoder.unread)
     admission.validate([*shared, *old])
     require_updates(*releases, shared, limits)
@@ -144,23 +158,24 @@ def read_inputs(
     limits.check()
     change = derive_change(*releases) if deployed else Change()
     if deployed:
-        said += describe_change(change, *releases)
+        assumptions += describe_change(change, *releases)
     if not has_nodes:
         machines, sentences = invented(nodes, [*find_demanding(old, new)])
         shared = [*machines, *shared]
-        said = [*sentences, *said]
+        assumptions = [*sentences, *assumptions]
     objects = [
         *shared,
-        *[each for each in kept if not (each.kind.name in OF_NODES[:3] and dumps.controller_of(each.value))],
+        # Pods, ReplicaSets and ControllerRevisions that a controller has made belong only to the deployed version.
+        *[found for found in kept if not (found.kind.name in OF_NODES[:3] and dumps.controller_of(found.value))],
         *new,
     ]
     return Inputs(
-        tuple(admission.without_addresses(each.value) for each in objects),
-        tuple(admission.without_addresses(each.value) for each in (*shared, *old)) if deployed else None,
-        {each.ref: each.origin for each in (*old, *new) if each.origin},
-        (*said, *_shortened(added), *_lacking([*old, *new]), *_selecting_nothing(objects)),
+        tuple(admission.without_addresses(found.value) for found in objects),
+        tuple(admission.without_addresses(found.value) for found in (*shared, *old)) if deployed else None,
+        {found.ref: found.origin for found in (*old, *new) if found.origin},
+        (*assumptions, *_shortened(added), *_lacking([*old, *new]), *_selecting_nothing(objects)),
         (*_omitted(decoder), *map(describe, expansion.left_out)),
-        (*accepted, *[acceptance for each in objects for acceptance in annotated(each)]),
+        (*accepted, *[acceptance for found in objects for acceptance in annotated(found)]),
         change=change,
         former_change=derive_change(releases[0], releases[0]),
         stand_ins=tuple(expansion.stand_ins),
@@ -170,27 +185,29 @@ def read_inputs(
 
 
 def _version(objects: Iterable[Found], before: Iterable[Found] = ()) -> list[Found]:
-    """The objects of one version, each once, as they are soon after they were applied."""
-    found: dict[Ref, Found] = {}
-    for each in objects:
-        earlier = found.setdefault(each.ref, each)
-        if earlier.value != each.value and not (earlier.is_saved and each.is_saved):
-            hint = ": to change a cluster, give its dump with --from" * (earlier.is_saved or each.is_saved)
-            raise admission.invalid(each, f"expected this object once, but {earlier.origin} has another version of it{hint}")
-    found |= {each.ref: each for each in revive_finished_jobs([*found.values()])}
-    running = [completed(each) if each.kind.name == "Node" else each for each in found.values() if not dumps.is_finished(each)]
+    """Return the objects of one version without duplicates, as they are shortly after being applied."""
+    by_ref: dict[Ref, Found] = {}
+    for entry in objects:
+        earlier = by_ref.setdefault(entry.ref, entry)
+        if earlier.value != entry.value and not (earlier.is_saved and entry.is_saved):
+            hint = ": to change a cluster, give its dump with --from" if earlier.is_saved or entry.is_saved else ""
+            raise admission.invalid(entry, f"expected this object once, but {earlier.origin} has another version of it{hint}")
+    by_ref |= {entry.ref: entry for entry in revive_finished_jobs([*by_ref.values()])}
+    running = [
+        completed(entry) if entry.kind.name == "Node" else entry for entry in by_ref.values() if not dumps.is_finished(entry)
+    ]
     running = [*scaled(running, replicas_of(before))]
     return [*running, *dumps.missing_replica_sets(running)]
 
 
 def _require_predecessors(old: Sequence[Found], new: Sequence[Found]) -> None:
-    """A workload whose pods run is rolled out, not installed. That needs its deployed version, which a dump may lack."""
-    deployed = {each.ref for each in old}
-    owners = {dumps.controller_of(each.value) for each in (*old, *dumps.missing_replica_sets([*old, *new]))}
-    for each in new:
-        if each.ref in owners and each.ref not in deployed:
+    """Raise InvalidInput if a dump has the pods of a workload, but not the deployed version from which its rollout starts."""
+    deployed = {found.ref for found in old}
+    owners = {dumps.controller_of(found.value) for found in (*old, *dumps.missing_replica_sets([*old, *new]))}
+    for found in new:
+        if found.ref in owners and found.ref not in deployed:
             raise admission.invalid(
-                each, f"the dump of --from has its pods, but not its deployed version: add {each.kind.plural}"
+                found, f"the dump of --from has its pods, but not its deployed version: add {found.kind.plural}"
             )
 
 
@@ -199,60 +216,60 @@ def _is_placed(found: Found) -> bool:
 
 
 def _unplaced(objects: Iterable[Found]) -> list[Found]:
-    """The objects without all that ties them to the nodes of their cluster."""
-    found = []
-    for each in objects:
-        is_own_set = each.kind.name == "ReplicaSet" and not dumps.controller_of(each.value)
-        if each.is_saved and each.kind.name == "PersistentVolumeClaim":
-            spec = {name: value for name, value in each.value["spec"].items() if name != "volumeName"}
-            metadata = {"name": each.ref.name, "namespace": each.ref.namespace}
-            found.append(each._replace(value=each.value | {"metadata": metadata, "spec": spec, "status": {}}, is_saved=False))
-        elif not each.is_saved or each.kind.name not in OF_NODES or is_own_set:
-            found.append(each)
-    return found
+    """Remove everything that ties the objects of a dump to the nodes of their cluster."""
+    kept = []
+    for entry in objects:
+        is_bare_replica_set = entry.kind.name == "ReplicaSet" and not dumps.controller_of(entry.value)
+        if entry.is_saved and entry.kind.name == "PersistentVolumeClaim":
+            spec = {name: value for name, value in entry.value["spec"].items() if name != "volumeName"}
+            metadata = {"name": entry.ref.name, "namespace": entry.ref.namespace}
+            kept.append(entry._replace(value=entry.value | {"metadata": metadata, "spec": spec, "status": {}}, is_saved=False))
+        elif not entry.is_saved or entry.kind.name not in OF_NODES or is_bare_replica_set:
+            kept.append(entry)
+    return kept
 
 
 def _shortened(added: Sequence[environment.Assumed]) -> Iterator[str]:
-    """The sentences about the first objects of each kind. A dump without claims may lack hundreds."""
-    for kind, count in Counter(each.kind.name for each, _ in added).items():
-        yield from [sentence for each, sentence in added if each.kind.name == kind][:NAMED_MAX]
+    """Yield the assumptions about the first few objects of each kind. A dump without claims may lack hundreds of them."""
+    for kind, count in Counter(found.kind.name for found, _ in added).items():
+        yield from [sentence for found, sentence in added if found.kind.name == kind][:NAMED_MAX]
         if count > NAMED_MAX:
             yield f"the same is assumed of {count - NAMED_MAX} more objects of the kind {kind}"
 
 
 def _lacking(objects: Sequence[Found]) -> Iterator[str]:
-    """A dump does not tell whether its cluster has no object of a kind, or its command has not asked for them."""
-    if any(each.is_saved and each.kind.name == "Node" for each in objects):
-        present = {each.kind.plural for each in objects}
-        if missing := [each for each in ("pods", "services", "poddisruptionbudgets") if each not in present]:
+    """Yield a note if a dump lacks an important kind. The cluster may have none, or the dump may not have requested it."""
+    if any(found.is_saved and found.kind.name == "Node" for found in objects):
+        present = {found.kind.plural for found in objects}
+        if missing := [plural for plural in ("pods", "services", "poddisruptionbudgets") if plural not in present]:
             yield f"the cluster has no {' and no '.join(missing)}, since the dump has none"
 
 
 def _selecting_nothing(objects: Sequence[Found]) -> Iterator[str]:
-    """A Service or a budget with a misspelt selector guarantees nothing, so nothing can violate it."""
+    """Yield a note for each Service or budget that selects no pod. With a misspelt selector, nothing could violate it."""
     labels: dict[str, list[Mapping[str, str]]] = {}
-    for each in objects:
-        if template := template_of(each.value):
-            labels.setdefault(each.ref.namespace, []).append(template.get("metadata", {}).get("labels", {}))
-    for each in objects:
-        selector = each.value.get("spec", {}).get("selector")
-        if each.is_saved or not (each.kind.name == "PodDisruptionBudget" or (each.kind.name == "Service" and selector)):
+    for found in objects:
+        if template := template_of(found.value):
+            labels.setdefault(found.ref.namespace, []).append(template.get("metadata", {}).get("labels", {}))
+    for found in objects:
+        selector = found.value.get("spec", {}).get("selector")
+        if found.is_saved or not (found.kind.name == "PodDisruptionBudget" or (found.kind.name == "Service" and selector)):
             continue
-        if each.kind.name == "Service":  # Controllers add labels to pods, such as the name of a pod of a StatefulSet.
+        if found.kind.name == "Service":  # Controllers add labels to pods, such as the name of a pod of a StatefulSet.
             selector = {"matchLabels": {key: value for key, value in selector.items() if "statefulset.kubernetes.io/" not in key}}
-        if not any(map(selector_of(selector).matches, labels.get(each.ref.namespace, ()))):
-            yield f"{each.origin}: {each.ref} selects no pod in the namespace {each.ref.namespace} of these manifests"
+        if not any(map(selector_of(selector).matches, labels.get(found.ref.namespace, ()))):
+            yield f"{found.origin}: {found.ref} selects no pod in the namespace {found.ref.namespace} of these manifests"
 
 
 def _omitted(decoder: Decoder) -> Iterator[str]:
     yield from (f"{count} {kind}" for kind, count in sorted(decoder.ignored.items()))
-    if hooks := [
-        str(each) for each in decoder.hooks if each.value["kind"] in ("Pod", "Job", "Deployment", "StatefulSet", "DaemonSet")
-    ]:
-        more = [counted(len(hooks) - NAMED_MAX, "other")] * (len(hooks) > NAMED_MAX)
+    kinds_with_pods = ("Pod", "Job", "Deployment", "StatefulSet", "DaemonSet")
+    hooks = [str(hook) for hook in decoder.hooks if hook.value["kind"] in kinds_with_pods]
+    if hooks:
+        more = [counted(len(hooks) - NAMED_MAX, "other")] if len(hooks) > NAMED_MAX else []
         yield f"hooks and tests of Helm: {listed([*hooks[:NAMED_MAX], *more])}"
 
 
 def _contents(objects: Iterable[Found], decoder: Decoder) -> str:
-    kinds = Counter(each.kind.name for each in objects) + decoder.ignored
+    kinds = Counter(found.kind.name for found in objects) + decoder.ignored
     return f"only {listed(sorted(kinds)[:NAMED_MAX])}" if kinds else "none"

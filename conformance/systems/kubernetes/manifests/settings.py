@@ -1,4 +1,9 @@
-"""What a user asks for: the same on the command line, in Python and in the configuration of a repository."""
+"""The options of `kubeproof manifests`, as typed structures.
+
+The command line, the Python library and `kubeproof.toml` all produce a `Settings`, so that they accept the same values. msgspec
+validates them by these annotations, and `checking` runs the check. `Accept` is an entry of the configuration's list of known
+violations.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,7 @@ class Settings(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
     @property
     def subject(self) -> str:
         """The name of the manifests in results."""
-        return " ".join([*filter(None, [self.command]), *self.files, *[f"--values {each}" for each in self.values]])
+        return " ".join([*filter(None, [self.command]), *self.files, *[f"--values {file}" for file in self.values]])
 
 
 class Accept(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):

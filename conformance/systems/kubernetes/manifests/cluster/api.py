@@ -1,4 +1,10 @@
-"""The API server of the reference, for what does not change during a search: defaults, admission, quotas and evictions."""
+"""Lets `kubeproof manifests` ask the reference API server about defaults, admission, quotas and evictions.
+
+The search keeps no API server in its states, which would be far too slow. But it must know, for example, which requests a
+LimitRange adds to a pod, or whether a quota rejects it. Instead of reimplementing these rules, `Api` loads the user's policies
+into one in-process server and sends it dry-run requests. The responses depend only on the arguments, so callers can memoize
+them.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +64,7 @@ CHECK_EVERY = 100
 
 
 class Api:
-    """A server with the objects that admission reads. Calls leave it as it was, and raise LimitReached."""
+    """A server with the objects that admission reads. Queries leave it as it was, and may raise LimitReached."""
 
     def __init__(self, objects: Sequence[Json], limits: Limits | None = None, release: Release = MIXED) -> None:
         self._limits = limits or Limits()
@@ -68,7 +74,7 @@ class Api:
         self._admitted: dict[str, Json | str] = {}
         self.quotas: dict[str, list[Json]] = {}
         for kind in STORED:
-            for value in [each for each in objects if each["kind"] == kind]:
+            for value in [given for given in objects if given["kind"] == kind]:
                 stored = self._created(value, is_dry_run=False)
                 if kind == "ResourceQuota":
                     self.quotas.setdefault(stored["metadata"]["namespace"], []).append(stored)
@@ -81,11 +87,11 @@ class Api:
         return self._server.handle(request._replace(query={"dryRun": "All"}) if is_dry_run else request, webhooks)
 
     def namespaces(self) -> list[Json]:
-        """All namespaces so far."""
+        """Return all namespaces that have been created so far."""
         return [*self.handle(get(NAMESPACES.everywhere)).body["items"]]
 
     def defaulted(self, value: Json) -> Json:
-        """An object as the server would store it. Raises InvalidInput."""
+        """Return an object as the server would store it. Raises InvalidInput."""
         return self._created(value, is_dry_run=True)
 
     def require_update(self, old: Json, new: Json) -> None:
@@ -98,7 +104,7 @@ class Api:
             raise InvalidInput(str(ref_of(new)), None, f"cannot replace the deployed version: {_explain(response)}")
 
     def admitted(self, namespace: str, pod: Json) -> Json | str:
-        """A pod after admission, or the reason why it is rejected. Quotas are not yet asked."""
+        """Return a pod after admission, or the reason why it is rejected. Quotas are not checked here."""
         text = json.dumps([namespace, pod])
         if text not in self._admitted:
             self._prepare(namespace, pod["spec"].get("serviceAccountName") or "default")
@@ -107,13 +113,14 @@ class Api:
         return self._admitted[text]
 
     def quota_rejection(self, resource: Resource, namespace: str, value: Json, present: Iterable[Json]) -> str:
-        """The reason why quotas reject an object beside those that are present, or ""."""
+        """Return why quotas reject an object in addition to those that are `present`, or "" if they admit it."""
         if namespace not in self.quotas:
             return ""
         statuses = self._quota_statuses(namespace, present)
         for path, status in statuses.items():
             self.handle(merge(path, {"status": status}))
         response = self.handle(create(resource.path(namespace), _named(value)), is_dry_run=True)
+        # A quota without a status is not enforced, so this switches them off again for other requests.
         for path in statuses:
             self.handle(merge(path, {"status": {"hard": None, "used": None}}))
         return "" if response.code == CREATED else _explain(response)
@@ -130,6 +137,7 @@ class Api:
         return any(amount > hard[key] for key, amount in used.items())
 
     def _quota_statuses(self, namespace: str, present: Iterable[Json]) -> dict[str, Json]:
+        """Return the statuses that the quota controller would write if these objects existed, by their request paths."""
         view = view_of([*self.quotas[namespace], *present])
         statuses = {}
         for quota in self.quotas[namespace]:
@@ -159,7 +167,7 @@ class Api:
 
 
 def eviction(pod: Json, budgets: Sequence[tuple[Json, BudgetStatus]]) -> tuple[str, tuple[BudgetStatus, ...]]:
-    """The reason why the eviction of a pod is rejected or "", and the statuses of its budgets afterwards."""
+    """Return why the eviction of a pod is rejected, or "", and the statuses of its budgets afterwards."""
     api = Api(())
     namespace = pod["metadata"]["namespace"]
     paths = [POD_DISRUPTION_BUDGETS.path(*key_of(budget)) for budget, _ in budgets]
@@ -183,24 +191,24 @@ STATUS_FIELDS = ("disruptionsAllowed", "currentHealthy", "desiredHealthy", "obse
 
 
 def budget_status(status: Json) -> BudgetStatus:
-    """What matters of the status of a budget."""
+    """Return the fields of a budget's status that the search keeps."""
     return BudgetStatus(*[status.get(name, 0) for name in STATUS_FIELDS])
 
 
 def budget_status_json(status: BudgetStatus) -> Json:
-    """The status of a budget as the API has it."""
+    """Return the status of a budget in the form of the API."""
     return dict(zip(STATUS_FIELDS, status, strict=True))
 
 
 def resource_of(value: Json) -> Resource:
-    """The collection of a built-in object, in the version in which it is written."""
+    """Return the collection of a built-in object, in the API version in which it is written."""
     version = value.get("apiVersion")
     resource = RESOURCES[value["kind"]]
     return resource._replace(group_version=f"/apis/{version}") if version and "/" in version else resource
 
 
 def view_of(objects: Iterable[Json], release: Release = MIXED) -> View:
-    """A view of built-in objects, for a controller."""
+    """Return an informer cache with these built-in objects, for a controller to read."""
     view = View(release)
     for value in objects:
         view.put(RESOURCES[value["kind"]], key_of(value), value)
@@ -217,7 +225,7 @@ def resume(step: Generator[Any, Any, Any], response: Response | None) -> Request
 
 
 def last_write(step: Generator[Any, Any, Any], api: Api) -> Json:
-    """The body of the write with which a step of a controller ends. The server answers the reads before it."""
+    """Run a step of a controller up to its write, and return that request's body. The server serves the reads before it."""
     request = next(step)
     while request.method == "GET":
         request = step.send(api.handle(request))
@@ -226,20 +234,22 @@ def last_write(step: Generator[Any, Any, Any], api: Api) -> Json:
 
 
 def as_written(value: Json) -> Json:
-    """An object without what a server has added, so that another one accepts it."""
-    metadata = {name: each for name, each in value["metadata"].items() if name in ("name", "namespace", "labels", "annotations")}
-    return {name: each for name, each in value.items() if name != "status"} | {"metadata": metadata}
+    """Remove the status and the metadata that a server has added, so that another server accepts the object."""
+    metadata = {
+        name: content for name, content in value["metadata"].items() if name in ("name", "namespace", "labels", "annotations")
+    }
+    return {name: content for name, content in value.items() if name != "status"} | {"metadata": metadata}
 
 
 def _named(value: Json) -> Json:
-    """An object with a name that is not random, so that messages about it are always the same."""
+    """Give an object with a generateName a fixed name, so that messages about it are always the same."""
     metadata = value["metadata"]
     return value if "name" in metadata else value | {"metadata": metadata | {"name": f"{metadata['generateName'][:58]}xxxxx"}}
 
 
 def _stable(value: Json) -> Json:
-    """An object without what depends on the requests before it."""
-    metadata = {name: each for name, each in value["metadata"].items() if name != "managedFields"}
+    """Replace the metadata that depends on earlier requests by fixed values."""
+    metadata = {name: content for name, content in value["metadata"].items() if name != "managedFields"}
     uid = "/".join([value["kind"], metadata.get("namespace", ""), metadata["name"]])
     return value | {"metadata": metadata | {"uid": uid, "resourceVersion": "1"}}
 

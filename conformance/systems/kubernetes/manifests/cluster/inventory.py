@@ -1,4 +1,9 @@
-"""The objects of a problem, sorted by what the search does with them."""
+"""Sorts the flat list of a user's objects into what the search needs: nodes, workloads, Services, budgets and storage.
+
+`Inventory` is built once for each `Problem`, and all searches of `kubeproof manifests` share it. It applies the API server's
+defaults, pairs the deployed and the new version of each workload, and assigns the pods of a dump to their owners. A pod whose
+controller is not modelled becomes *load*: it takes up capacity, but nothing is checked for it.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +30,7 @@ from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
 
 PRUNED = ("Service", "PodDisruptionBudget", "HorizontalPodAutoscaler", "ResourceQuota", "LimitRange")
-"""What no longer counts if the new version lacks it."""
+"""The kinds that no longer count if the new version lacks them."""
 STAYING = (
     "Namespace",
     "ServiceAccount",
@@ -35,7 +40,7 @@ STAYING = (
     "PersistentVolume",
     "PersistentVolumeClaim",
 )
-"""What the pods of the deployed version are installed with, even if the new version lacks it."""
+"""The kinds that the pods of the deployed version are installed with, even if the new version lacks them."""
 
 
 class Inventory:
@@ -43,54 +48,59 @@ class Inventory:
 
     def __init__(self, problem: Problem, limits: Limits | None = None) -> None:
         self.problem = problem
-        new = {ref_of(each): each for each in problem.objects if is_built_in(each)}
-        old = new if problem.old is None else {ref_of(each): each for each in problem.old if is_built_in(each)}
-        self.is_dump = any(controller_of(each) for ref, each in old.items() if ref.kind == "Pod")
+        new = {ref_of(value): value for value in problem.objects if is_built_in(value)}
+        old = new if problem.old is None else {ref_of(value): value for value in problem.old if is_built_in(value)}
+        self.is_dump = any(controller_of(value) for ref, value in old.items() if ref.kind == "Pod")
         # A new version replaces a whole release, but only a part of a cluster.
         removed = set() if self.is_dump else old.keys() - new.keys()
-        self.objects = [each for ref, each in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
+        self.objects = [value for ref, value in (old | new).items() if ref not in removed or ref.kind not in PRUNED]
         self.api = Api(self.objects, limits, problem.release)
-        self.nodes = [_node(each) for each in self.of_kind("Node")]
+        self.nodes = [_node(value) for value in self.of_kind("Node")]
         if not self.nodes:
             raise InvalidInput("manifests", None, "expected at least one Node")
-        self.services = [each for each in self.of_kind("Service") if _selects_pods(each)]
-        self.old_selectors = {ref: each["spec"].get("selector") for ref, each in old.items() if ref.kind == "Service"}
-        self.budgets = [self.api.defaulted(each) for each in self.of_kind("PodDisruptionBudget")]
+        self.services = [value for value in self.of_kind("Service") if _selects_pods(value)]
+        self.old_selectors = {ref: value["spec"].get("selector") for ref, value in old.items() if ref.kind == "Service"}
+        self.budgets = [self.api.defaulted(value) for value in self.of_kind("PodDisruptionBudget")]
         self.workloads = [*self._workloads(old, new, removed)]
         self.reroutings = dict(find_reroutings(old, self.services, self.workloads)) if new is not old else {}
         self.former_selectors = {
             ref: old[ref]["spec"].get("selector") for ref in map(ref_of, self.budgets) if _is_reselected(ref, old, new)
         }
         """The selectors that budgets have lost by the change."""
-        registered = [each for each in self.objects if ref_of(each) not in removed or each["kind"] not in WEBHOOKS]
+        registered = [value for value in self.objects if ref_of(value) not in removed or value["kind"] not in WEBHOOKS]
         self.webhooks = Webhooks(registered, limits)
         self.storage = Storage(self.api, self.objects, self.workloads)
 
     def of_kind(self, kind: str) -> list[Json]:
-        """The objects of a built-in kind."""
-        return [each for each in self.objects if each["kind"] == kind]
+        """Return the objects of a built-in kind."""
+        return [value for value in self.objects if value["kind"] == kind]
 
     @cached_property
     def samples(self) -> dict[Workload, list[PodInfo]]:
         """A pod of each given version of each workload, after admission. It lacks the labels that controllers add."""
-        return {workload: [self._sample(workload, each) for each in workload.versions] for workload in self.workloads}
+        return {workload: [self._sample(workload, version) for version in workload.versions] for workload in self.workloads}
 
     def _sample(self, workload: Workload, value: Json) -> PodInfo:
         template = template_of(value)
         namespace = workload.ref.namespace
         pod = {"metadata": template["metadata"] | {"name": "sample"}, "spec": template["spec"]}
         if workload.ref.kind == "StatefulSet":  # whose containers mount volumes that the template lacks
-            own = [{"name": each["metadata"]["name"], "emptyDir": {}} for each in value["spec"].get("volumeClaimTemplates") or ()]
-            others = [each for each in pod["spec"].get("volumes") or () if each["name"] not in [one["name"] for one in own]]
+            own = [
+                {"name": claim["metadata"]["name"], "emptyDir": {}} for claim in value["spec"].get("volumeClaimTemplates") or ()
+            ]
+            own_names = [volume["name"] for volume in own]
+            others = [volume for volume in pod["spec"].get("volumes") or () if volume["name"] not in own_names]
             pod["spec"] = pod["spec"] | {"volumes": own + others}
+        # A pod that already runs has passed admission. Like a rejected one, it is taken as it is.
         admitted = "" if workload.ref.kind == "Pod" and workload.pods else self.api.admitted(namespace, pod)
         if isinstance(admitted, str):
             admitted = {"kind": "Pod", "metadata": pod["metadata"] | {"namespace": namespace}, "spec": pod["spec"], "status": {}}
         return PodInfo(admitted)
 
     def _workloads(self, old: dict[Ref, Json], new: dict[Ref, Json], removed: set[Ref]) -> Iterator[Workload]:
+        """Yield the workloads: recurring Jobs, owners of pods with both their versions, and pods without a modelled owner."""
         given = old | new
-        owners = {ref for ref, each in given.items() if ref.kind in KINDS and ref.kind != "Pod" and _is_modelled(each)}
+        owners = {ref for ref, manifest in given.items() if ref.kind in KINDS and ref.kind != "Pod" and _is_modelled(manifest)}
         pods: dict[Ref, list[Json]] = {}
         for ref, pod in old.items():
             if ref.kind == "Pod" and not has_ended(pod) and (owner := owner_of(pod, given)) in owners:
@@ -132,12 +142,12 @@ class Inventory:
         return stored | {"status": value.get("status") or {}}
 
     def _updated(self, installed: Json | None, value: Json, limits: tuple[int, int] | None) -> Json:
+        """Return a workload after the new version is applied. If its spec is unchanged, that is `installed` itself."""
         updated = self._defaulted(value, limits)
         if installed is None:
             return updated
-        if (
-            limits and ref_of(value) not in self.problem.change.written
-        ):  # The autoscaler, not the manifest, says how many replicas there are.
+        # The autoscaler, not the manifest, says how many replicas there are.
+        if limits and ref_of(value) not in self.problem.change.written:
             replicas = min(max(installed["spec"]["replicas"], limits[0]), limits[1])
             updated = updated | {"spec": updated["spec"] | {"replicas": replicas}}
         if updated["spec"] == installed["spec"]:
@@ -153,7 +163,7 @@ def is_built_in(value: Json) -> bool:
 
 
 def _node(given: Json) -> Json:
-    """A node with what its kubelet would add."""
+    """Add the hostname label and the allocatable resources, as a node's kubelet would."""
     metadata = given["metadata"]
     status = given.get("status") or {}
     labels = {HOSTNAME: metadata["name"]} | (metadata.get("labels") or {})
@@ -170,14 +180,14 @@ def _is_reselected(ref: Ref, old: dict[Ref, Json], new: dict[Ref, Json]) -> bool
 
 
 def _is_modelled(value: Json) -> bool:
-    """Whether its controller is run: not for the ReplicaSet of another object, nor for a Job that has begun."""
+    """Whether an object is explored as a workload. A ReplicaSet with an owner is not, and neither is a Job that has started."""
     if value["kind"] == "Job":
         return not (value.get("status") or {}).get("startTime")
     return value["kind"] != "ReplicaSet" or controller_of(value) is None
 
 
 def owner_of(pod: Json, given: dict[Ref, Json]) -> Ref | None:
-    """The workload of a pod. The name of a ReplicaSet shows its Deployment, also if a dump lacks ReplicaSets."""
+    """Return the workload of a pod. If a dump lacks its ReplicaSet, the Deployment is inferred from that set's name."""
     owner = controller_of(pod)
     if owner is None or owner.kind != "ReplicaSet":
         return owner
@@ -188,22 +198,22 @@ def owner_of(pod: Json, given: dict[Ref, Json]) -> Ref | None:
 
 
 def limits_of(objects: Iterable[Json]) -> dict[Ref, tuple[int, int]]:
-    """The fewest and the most replicas of each workload that has an autoscaler."""
+    """Return minReplicas and maxReplicas for each workload that has an autoscaler."""
     limits = {}
-    for each in objects:
-        if each["kind"] == "HorizontalPodAutoscaler":
-            spec = each["spec"]
-            target = Ref(spec["scaleTargetRef"]["kind"], each["metadata"]["namespace"], spec["scaleTargetRef"]["name"])
+    for value in objects:
+        if value["kind"] == "HorizontalPodAutoscaler":
+            spec = value["spec"]
+            target = Ref(spec["scaleTargetRef"]["kind"], value["metadata"]["namespace"], spec["scaleTargetRef"]["name"])
             limits[target] = spec.get("minReplicas", 1), spec["maxReplicas"]
     return limits
 
 
 def _without_generated_selector(value: Json) -> Json:
-    """A Job without the selector that a server has made of its uid, which another server would reject."""
+    """Remove the selector that a server has generated from a Job's UID, which another server would reject."""
     if value["kind"] != "Job" or value["spec"].get("manualSelector"):
         return value
     template = value["spec"]["template"]
     metadata = template.get("metadata") or {}
     labels = {name: text for name, text in (metadata.get("labels") or {}).items() if name not in UID_LABELS}
-    spec = {name: each for name, each in value["spec"].items() if name != "selector"}
+    spec = {name: content for name, content in value["spec"].items() if name != "selector"}
     return value | {"spec": spec | {"template": template | {"metadata": metadata | {"labels": labels}}}}

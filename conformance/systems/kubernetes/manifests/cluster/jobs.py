@@ -1,7 +1,10 @@
-"""CronJobs and hooks as Jobs. They are explored only if a budget selects their pods.
+"""Converts CronJobs and Helm or Argo CD hooks into plain Jobs, if their pods can affect a drain.
 
-A budget that needs the number of replicas allows no eviction while it selects the pod of a Job, even a completed one, since a
-Job has no scale (pkg/controller/disruption). Any other budget counts a running pod of a Job as healthy.
+That is the case when a PodDisruptionBudget selects them, usually by accident. A budget that needs the number of replicas allows
+no eviction while it selects the pod of a Job, even a completed one, since a Job has no scale (pkg/controller/disruption). Any
+other budget counts a running pod of a Job as healthy.
+
+`inventory` adds the Job of one run as a workload. That Job has a TTL if there are times when no finished pod is left.
 """
 
 from __future__ import annotations
@@ -17,11 +20,11 @@ from kubeproof.impl.apiserver import schedules
 
 TTL = "ttlSecondsAfterFinished"
 RUNS_MAX = 2_000
-"""So many times of a schedule are compared: more than a day of one that is due every minute."""
+"""How many consecutive runs of a schedule are examined: more than a day's worth for one that is due every minute."""
 
 
 def is_recurring(value: Json, budgets: Sequence[Json]) -> bool:
-    """Return whether an object is a CronJob or a hook that is explored as such, or not at all.
+    """Return whether an object is a CronJob or a hook, which is explored through `derive_job` or not at all.
 
     A hook of Argo CD that no budget selects is an ordinary Job.
     """
@@ -61,7 +64,7 @@ def _spec_of_cron_job(cron_job: Json) -> Json:
 
 
 def _is_due_within(text: str, seconds: int) -> bool:
-    """Return whether no two times of a schedule are further apart."""
+    """Return whether consecutive runs of a cron schedule are at most `seconds` apart."""
     try:
         schedule = schedules.parse(text)
     except schedules.InvalidSchedule:

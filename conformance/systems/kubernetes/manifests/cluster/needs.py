@@ -1,4 +1,14 @@
-"""What the readiness of a pod depends on, as the annotation `kubeproof.io/ready-when` declares it."""
+"""Parses and validates the annotation `kubeproof.io/ready-when`, which declares what a pod's readiness depends on.
+
+Manifests do not reveal what a readiness probe tests, so `kubeproof manifests` assumes that every running pod becomes ready.
+With this annotation, users can state conditions instead, which are called the pod's *needs*:
+
+    leader                    only the leader among the workload's pods is ready
+    quorum, quorum N          a majority, or N, of the workload's pods must run
+    service [NAMESPACE/]NAME  that Service must have an endpoint
+
+The search evaluates them in `steps/probing.py`, and so finds rollouts and drains that deadlock.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +36,7 @@ class Needs(NamedTuple):
     quorum: int = 0
     """So many pods of its workload have to run, itself included, or the MAJORITY of the replicas."""
     services: tuple[Ref, ...] = ()
-    """Each has to have an endpoint."""
+    """The Services that must each have an endpoint."""
 
 
 NO_NEEDS = Needs()
@@ -45,7 +55,7 @@ def find_needs(workload: Json, template: Json) -> Needs:
 
 def validate_needs(objects: Sequence[Found], others: Sequence[Found]) -> None:
     """Raise InvalidInput at the line of the first annotation that is wrong. It may also name a Service among the `others`."""
-    services = [each.ref for each in (*objects, *others) if each.kind.name == "Service"]
+    services = [other.ref for other in (*objects, *others) if other.kind.name == "Service"]
     for found in objects:
         # Controllers copy annotations to what they create.
         if found.origin is None or found.value["metadata"].get("ownerReferences"):
@@ -56,7 +66,7 @@ def validate_needs(objects: Sequence[Found], others: Sequence[Found]) -> None:
 
 
 def _annotations(value: Json, keys: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Yield the annotations of an object and of its templates that may mean this one, each with the keys that lead to it."""
+    """Yield the path and value of each annotation that is named like ours, in an object and its templates."""
     for name, text in value.get("metadata", {}).get("annotations", {}).items():
         if get_close_matches(name, [ANNOTATION], cutoff=0.85):
             yield (*keys, "metadata", "annotations", name), text
@@ -76,15 +86,15 @@ def _find_problem(found: Found, name: str, text: str, services: Sequence[Ref]) -
         return str(error)
     if needs.quorum == MAJORITY and found.kind.name == "DaemonSet":
         return "expected quorum N, since a DaemonSet has no replicas"
-    for each in needs.services:
-        if each not in services:
-            hint = similar(each.name, [one.name for one in services if one.namespace == each.namespace])
-            return f"expected a Service of the input, got {each.namespace}/{each.name}{hint}"
+    for needed in needs.services:
+        if needed not in services:
+            hint = similar(needed.name, [service.name for service in services if service.namespace == needed.namespace])
+            return f"expected a Service of the input, got {needed.namespace}/{needed.name}{hint}"
     return ""
 
 
 def _parse(text: str, namespace: str) -> Needs:
-    """Read conditions, which commas or lines separate. Raises ValueError."""
+    """Parse a list of conditions that is separated by commas or line breaks. Raises ValueError."""
     needs = NO_NEEDS
     for part in map(str.rstrip, re.split(r"(?:\n\s*+,?|,)\s*", text.strip())):
         found = CONDITION.fullmatch(part)

@@ -1,4 +1,9 @@
-"""What keeps a pod from running once a change has removed something that it requires."""
+"""Determines at which point a new pod fails if a release has removed an object that it refers to.
+
+Without its ServiceAccount, admission rejects the pod. Without its claim, it is never scheduled. Without a ConfigMap or Secret,
+its containers do not start. `changing` finds the missing objects for `kubeproof manifests --from`, and the search uses
+`Obstacles` to stop the affected pods at the right step.
+"""
 
 from __future__ import annotations
 
@@ -28,14 +33,14 @@ def find_obstacles(missing: Iterable[Missing], namespace: str, spec: Json) -> Ob
     """
     required = {*find_references(namespace, spec)}
     obstacles = NO_OBSTACLES
-    for each in missing:
-        if each.reference not in required:
+    for removed in missing:
+        if removed.reference not in required:
             continue
-        kind = each.reference.target.kind
+        kind = removed.reference.target.kind
         if kind in SOURCES:
-            obstacles = obstacles._replace(start=each.message)
+            obstacles = obstacles._replace(start=removed.message)
         elif kind == "PersistentVolumeClaim":
-            obstacles = obstacles._replace(scheduling=each.message)
+            obstacles = obstacles._replace(scheduling=removed.message)
         else:
-            obstacles = obstacles._replace(creation=each.message)
+            obstacles = obstacles._replace(creation=removed.message)
     return obstacles

@@ -1,4 +1,9 @@
-"""Which pods a Service sends traffic to, before and after a change."""
+"""Finds the Services that lose endpoints because a release changes selectors, labels or named ports.
+
+A Service is updated immediately, while its pods are replaced gradually. So renaming a label or a target port causes an outage,
+even though both versions are consistent in themselves. For `kubeproof manifests --from`, `find_reroutings` marks such Services.
+The search then counts only the pods that have the required ports, and reports an outage even for a single replica.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ class Rerouting(NamedTuple):
 
     def serves(self, pod: Json) -> bool:
         """Whether a pod has the ports."""
-        return all(target_port(each, pod) for each in self.ports)
+        return all(target_port(port, pod) for port in self.ports)
 
 
 def find_reroutings(
@@ -34,31 +39,31 @@ def find_reroutings(
         for workload in workloads:
             if not workload.installed or not _selects(old[ref], workload.installed):
                 continue
-            is_rerouted |= workload.updated is None or not all(_selects(service, each) for each in workload.versions)
-            pods = [template_of(each) for each in workload.versions]
+            is_rerouted |= workload.updated is None or not all(_selects(service, version) for version in workload.versions)
+            pods = [template_of(version) for version in workload.versions]
             for port in _find_served(old[ref], service, pods[0]):
-                if port not in ports and not all(target_port(port, each) for each in pods):
+                if port not in ports and not all(target_port(port, pod) for pod in pods):
                     ports.append(port)
         if is_rerouted or ports:
             yield ref, Rerouting(tuple(ports))
 
 
 def _selects(service: Json, workload: Json) -> bool:
-    """Labels that a StatefulSet adds to its pods are taken to match."""
+    """Whether a Service selects the pods of a workload. Labels that a StatefulSet adds to its pods are assumed to match."""
     labels = template_of(workload)["metadata"].get("labels") or {}
     wanted = [(key, value) for key, value in service["spec"]["selector"].items() if "statefulset.kubernetes.io/" not in key]
-    is_near = service["metadata"]["namespace"] == workload["metadata"]["namespace"]
-    return is_near and all(labels.get(key) == value for key, value in wanted)
+    is_same_namespace = service["metadata"]["namespace"] == workload["metadata"]["namespace"]
+    return is_same_namespace and all(labels.get(key) == value for key, value in wanted)
 
 
 def _find_served(old: Json, new: Json, pod: Json) -> Iterator[Json]:
     """Yield the ports of the new Service for which a pod was an endpoint. Clients know a port by its number or its name."""
-    served = [each for each in _get_ports(old) if target_port(each, pod)]
+    served = [former for former in _get_ports(old) if target_port(former, pod)]
     for port in _get_ports(new):
-        same_number = any((each["port"], each["protocol"]) == (port["port"], port["protocol"]) for each in served)
-        if same_number or any(each.get("name") == port.get("name") for each in served):
+        same_number = any((former["port"], former["protocol"]) == (port["port"], port["protocol"]) for former in served)
+        if same_number or any(former.get("name") == port.get("name") for former in served):
             yield port
 
 
 def _get_ports(service: Json) -> list[Json]:
-    return [{"protocol": "TCP"} | each for each in service["spec"].get("ports") or ()]
+    return [{"protocol": "TCP"} | port for port in service["spec"].get("ports") or ()]

@@ -1,6 +1,11 @@
-"""Claims and volumes. The scheduler decides where a pod may use them; provisioners and attaching are stand-ins.
+"""Prepares the PersistentVolumeClaims and volumes for the search of `kubeproof manifests`.
 
-A volume that is provisioned stays in its zones, or on its node. One that is ReadWriteOnce is attached to one node at a time.
+Volumes restrict where a pod can go: a provisioned volume stays in its zones or on its node, and a ReadWriteOnce volume is
+attached to one node at a time. `Storage` numbers all claims, including those that StatefulSets will create, binds them to the
+given volumes where possible, and works out these restrictions for the others (`drivers`).
+
+The reference scheduler then decides where a pod may use a claim. Provisioning and attaching are only imitated, so every guess
+is recorded in `assumptions` for the report.
 """
 
 from __future__ import annotations
@@ -46,20 +51,22 @@ class Claim(NamedTuple):
 
 
 class Storage:
-    """All claims: those that are given, those of StatefulSets, and those that pods name in vain."""
+    """All claims: those in the input, those of StatefulSets, and those that pods name although the input lacks them."""
 
     def __init__(self, api: Api, objects: Sequence[Json], workloads: Iterable[Workload]) -> None:
         self._api = api
         self.assumptions: dict[str, None] = {}
-        self.classes = {each["metadata"]["name"]: api.defaulted(each) for each in objects if each["kind"] == "StorageClass"}
+        self.classes = {given["metadata"]["name"]: api.defaulted(given) for given in objects if given["kind"] == "StorageClass"}
         self.classes[ASSUMED] = {"metadata": {"name": ASSUMED}, "provisioner": ASSUMED, "volumeBindingMode": LATE}
-        self.volumes = {each["metadata"]["name"]: _volume(api, each) for each in objects if each["kind"] == "PersistentVolume"}
-        self._drivers = {each["metadata"]["name"]: api.defaulted(each) for each in objects if each["kind"] == "CSIDriver"}
+        self.volumes = {
+            given["metadata"]["name"]: _volume(api, given) for given in objects if given["kind"] == "PersistentVolume"
+        }
+        self._drivers = {given["metadata"]["name"]: api.defaulted(given) for given in objects if given["kind"] == "CSIDriver"}
         self.claims: list[Claim] = []
         self.numbers: dict[Key, int] = {}
-        for each in objects:
-            if each["kind"] == "PersistentVolumeClaim":
-                self._add(api.defaulted(each))
+        for given in objects:
+            if given["kind"] == "PersistentVolumeClaim":
+                self._add(api.defaulted(given))
         versions = [(workload, value) for workload in workloads for value in workload.versions]
         for workload, value in versions:
             self._add_of_pods(value, workload.count_ordinals(is_scaled=False))
@@ -69,14 +76,18 @@ class Storage:
             self._add_missing(value)
 
     def free_volumes(self, claim: Claim) -> list[Json]:
-        """The given volumes that a claim without a volume might get."""
+        """Return the volumes of the input to which an unbound claim might be bound."""
         name = storage_class(claim.object)
         if claim.object["spec"].get("volumeName"):
             return []
-        return [each for each in self.volumes.values() if storage_class(each) == name and each["status"]["phase"] == "Available"]
+        return [
+            volume
+            for volume in self.volumes.values()
+            if storage_class(volume) == name and volume["status"]["phase"] == "Available"
+        ]
 
     def number(self, namespace: str, name: str) -> int:
-        """The number of a claim. One that is not known is assumed to exist."""
+        """Return the number of a claim. An unknown claim is assumed to exist, and is added."""
         if Key(namespace, name) not in self.numbers:
             self.assumptions[f"The claim {name} is not in the input: it exists, and every node can use it."] = None
             spec = {"accessModes": ["ReadWriteMany"], "storageClassName": ASSUMED}
@@ -85,22 +96,25 @@ class Storage:
         return self.numbers[Key(namespace, name)]
 
     def _add_of_pods(self, value: Json, replicas: int) -> None:
+        """Add the claims that the StatefulSet controller creates for the first `replicas` pods."""
         namespace = value["metadata"]["namespace"]
         start = (value["spec"].get("ordinals") or {}).get("start", 0)
-        for ordinal in range(start, start + replicas) if value["spec"].get("volumeClaimTemplates") else ():
+        if not value["spec"].get("volumeClaimTemplates"):
+            return
+        for ordinal in range(start, start + replicas):
             step = create_claims(View(), value, ordinal)
             response = None
             while request := resume(step, response):
                 body = json.loads(request.body)
                 response = Response(201, {})
                 if Key(namespace, body["metadata"]["name"]) not in self.numbers:
-                    present = (each.object for each in self.claims if not each.rejection and "status" in each.object)
+                    present = (known.object for known in self.claims if not known.rejection and "status" in known.object)
                     rejection = self._api.quota_rejection(PERSISTENT_VOLUME_CLAIMS, namespace, body, present)
                     claim = body | {"kind": "PersistentVolumeClaim", "metadata": body["metadata"] | {"namespace": namespace}}
                     self._add(self._api.defaulted(claim), rejection)
 
     def _add_missing(self, value: Json) -> None:
-        own = {each["metadata"]["name"] for each in value["spec"].get("volumeClaimTemplates") or ()}
+        own = {claim["metadata"]["name"] for claim in value["spec"].get("volumeClaimTemplates") or ()}
         for volume in template_of(value)["spec"].get("volumes") or ():
             if "persistentVolumeClaim" in volume and volume["name"] not in own:
                 self.number(value["metadata"]["namespace"], volume["persistentVolumeClaim"]["claimName"])
@@ -111,10 +125,10 @@ class Storage:
         value = value | {"metadata": value["metadata"] | {"annotations": annotations}}
         is_shared = bool({"ReadWriteMany", "ReadOnlyMany"} & {*value["spec"]["accessModes"]})
         class_ = self.classes.get(storage_class(value))
-        is_late = class_ is not None and class_.get("volumeBindingMode") == LATE
+        waits_for_consumer = class_ is not None and class_.get("volumeBindingMode") == LATE
         volume = self.volumes.get(value["spec"].get("volumeName", ""))
         if volume is None and not value["spec"].get("volumeName"):
-            volume = best_match(value, self.volumes.values(), waits_for_pod=is_late)
+            volume = best_match(value, self.volumes.values(), waits_for_pod=waits_for_consumer)
         if volume is not None:
             name = volume["metadata"]["name"]
             self.volumes[name] = taken(volume, value)
@@ -124,13 +138,16 @@ class Storage:
             self._register(self._unbound(value, is_shared=is_shared)._replace(rejection=rejection))
 
     def _unbound(self, value: Json, *, is_shared: bool) -> Claim:
-        """A claim that has no volume in the input. Whether it can get one is known only if the input has volumes of its class."""
+        """Return the `Claim` for a claim without a volume in the input.
+
+        It is assumed to get one, unless its class has no provisioner and the input lists the volumes of that class.
+        """
         name = storage_class(value)
         was_bound = bool(value["spec"].get("volumeName"))
         class_ = self.classes.get(name, self.classes[ASSUMED])
         provisioner = class_["provisioner"]
         is_static = provisioner in NO_PROVISIONER or name not in self.classes
-        if is_static and not was_bound and any(storage_class(each) == name for each in self.volumes.values()):
+        if is_static and not was_bound and any(storage_class(volume) == name for volume in self.volumes.values()):
             return Claim(value, "anywhere", is_attached=not is_shared)
         reach = find_reach(class_, is_shared=is_shared)
         is_attached = not is_shared and attaches(provisioner, self._drivers)
@@ -141,11 +158,11 @@ class Storage:
         # The scheduler is to place the pod first wherever the order does not matter.
         stand_in = f"{ASSUMED}-{name}"
         self.classes[stand_in] = class_ | {"metadata": {"name": stand_in}, "provisioner": ASSUMED, "volumeBindingMode": LATE}
-        has_volumes = not is_static and not was_bound and class_.get("volumeBindingMode") == LATE
-        spec = {field: each for field, each in value["spec"].items() if field != "volumeName"}
-        return Claim(
-            value | {"spec": spec | ({} if has_volumes else {"storageClassName": stand_in})}, reach, is_attached, is_immediate
-        )
+        keeps_class = not is_static and not was_bound and class_.get("volumeBindingMode") == LATE
+        spec = {field: content for field, content in value["spec"].items() if field != "volumeName"}
+        if not keeps_class:
+            spec["storageClassName"] = stand_in
+        return Claim(value | {"spec": spec}, reach, is_attached, is_immediate)
 
     def _register(self, claim: Claim) -> None:
         self.numbers[key_of(claim.object)] = len(self.claims)
@@ -153,25 +170,25 @@ class Storage:
 
 
 def bound(claim: Json, volume: str) -> Json:
-    """A claim that is bound to a volume."""
+    """Return a claim as it is once it is bound to a volume."""
     annotations = (claim["metadata"].get("annotations") or {}) | {BIND_COMPLETED: "yes"}
     return claim | {"metadata": claim["metadata"] | {"annotations": annotations}, "spec": claim["spec"] | {"volumeName": volume}}
 
 
 def taken(volume: Json, claim: Json) -> Json:
-    """A volume that belongs to a claim."""
+    """Return a volume as it is once it is bound to a claim."""
     reference = key_of(claim)._asdict()
     return volume | {"spec": volume["spec"] | {"claimRef": reference}, "status": {"phase": "Bound"}}
 
 
 def provisioned(name: str, label: str, values: Sequence[str]) -> Json:
-    """A volume that only the nodes with one of these values of a label can use."""
+    """Return a volume that only the nodes with one of these values of a label can use."""
     terms = [{"matchExpressions": [{"key": label, "operator": "In", "values": [*values]}]}]
     return {"metadata": {"name": name}, "spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}}
 
 
 def _volume(api: Api, given: Json) -> Json:
-    """A volume that names its claim without a uid, as those of claims are not kept."""
+    """Return a given volume with its phase. Its claimRef loses the UID, since the UIDs of claims are not kept."""
     volume = api.defaulted(given)
     reference = volume["spec"].get("claimRef")
     if not reference:

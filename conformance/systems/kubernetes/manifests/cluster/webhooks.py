@@ -1,6 +1,11 @@
-"""Admission webhooks that fail closed: while their Service has no endpoint, the API server rejects what they intercept.
+"""Determines which requests for a workload an admission webhook with `failurePolicy: Fail` intercepts.
 
-The reference API server decides what that is. It gets each request with one webhook registered, which it cannot reach.
+While the Service of such a webhook has no endpoint, the API server rejects these requests. That can deadlock a drain or a
+rollout, above all if the webhook intercepts its own pods. `dependencies` uses the result to tie workloads to the webhook's
+pods.
+
+Rules, selectors and match conditions are not evaluated here. Instead, each webhook is registered in the reference API server as
+unreachable, and each `Operation` is sent as a dry run to find out whether it fails.
 """
 
 from __future__ import annotations
@@ -70,43 +75,45 @@ class Webhooks:
         for configuration in objects:
             if configuration["kind"] not in WEBHOOKS:
                 continue
-            for each in configuration.get("webhooks") or ():
-                if each.get("failurePolicy", "Fail") == "Fail":
-                    service = each["clientConfig"].get("service")
+            for definition in configuration.get("webhooks") or ():
+                if definition.get("failurePolicy", "Fail") == "Fail":
+                    service = definition["clientConfig"].get("service")
                     ref = Ref("Service", service["namespace"], service["name"]) if service else None
-                    self.definitions[Webhook(ref_of(configuration), each["name"], ref)] = each
+                    self.definitions[Webhook(ref_of(configuration), definition["name"], ref)] = definition
 
     def find_intercepted(self, webhook: Webhook, workload: Workload, pod: Json) -> set[Operation]:
         """Return the requests for a workload and one of its pods that a webhook intercepts."""
         value = workload.versions[-1]
         rules = self.definitions[webhook].get("rules") or ()
-        operations = [each for each in _operations_of(value) if any(_may_match(rule, each, value) for rule in rules)]
+        operations = [possible for possible in _operations_of(value) if any(_may_match(rule, possible, value) for rule in rules)]
         if not operations:
             return set()
         api = self._api
         subjects = _subjects(value, pod)
         api.admitted(workload.ref.namespace, subjects[0])  # This creates its namespace and its account.
-        # The webhook comes last and goes first, so that it does not intercept these requests.
+        # The webhook is created last and deleted first, so that it does not intercept the setup and the cleanup.
         present = [*subjects, self._configuration(webhook)]
-        for each in present:
-            api.handle(create(RESOURCES[each["kind"]].path(key_of(each).namespace), each))
+        for subject in present:
+            api.handle(create(RESOURCES[subject["kind"]].path(key_of(subject).namespace), subject))
         intercepted = set()
         for operation in operations:
             request = _request(operation, value, subjects, pod["spec"])
             response = api.handle(request, is_dry_run=True, webhooks=Calls.UNREACHABLE)
             if f'failed calling webhook "{webhook.name}"' in response.body.get("message", ""):
                 intercepted.add(operation)
-        for each in reversed(present):
-            api.handle(delete_by_name(_path(each), gracePeriodSeconds=0, propagationPolicy="Background"))
+        for subject in reversed(present):
+            api.handle(delete_by_name(_path(subject), gracePeriodSeconds=0, propagationPolicy="Background"))
         return intercepted
 
     @cached_property
     def _api(self) -> Api:
-        return Api([each for each in self._objects if each["kind"] != "ResourceQuota"], self._limits)
+        return Api([value for value in self._objects if value["kind"] != "ResourceQuota"], self._limits)
 
     def _configuration(self, webhook: Webhook) -> Json:
         definition = self.definitions[webhook]
-        conditions = [each for each in definition.get("matchConditions") or () if not UNKNOWABLE.search(each["expression"])]
+        conditions = [
+            condition for condition in definition.get("matchConditions") or () if not UNKNOWABLE.search(condition["expression"])
+        ]
         return {
             "apiVersion": "admissionregistration.k8s.io/v1",
             "kind": webhook.configuration.kind,
@@ -127,7 +134,7 @@ def _operations_of(workload: Json) -> list[Operation]:
 def _may_match(rule: Json, operation: Operation, workload: Json) -> bool:
     """Return False for a rule that is about other requests. Most are, and that saves calling the server."""
     resource = (operation.resource or RESOURCES[workload["kind"]].plural).partition("/")[0]
-    return any(each.partition("/")[0] in ("*", resource) for each in rule.get("resources") or ())
+    return any(pattern.partition("/")[0] in ("*", resource) for pattern in rule.get("resources") or ())
 
 
 def _subjects(workload: Json, pod: Json) -> list[Json]:

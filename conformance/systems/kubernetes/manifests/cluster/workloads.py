@@ -1,4 +1,10 @@
-"""Workloads: the objects that have pods, in each of their versions, with the pods that they have in a dump."""
+"""`Workload`: an object that has pods, as `kubeproof manifests` explores it.
+
+It combines the deployed and the new manifest of the object with its autoscaler's limits, and with its pods if the input is a
+dump. `in_version` produces the object that a rollout applies; without `--from`, it changes an annotation of the template, as
+`kubectl rollout restart` does. `replicas` and `peak` give upper bounds on its pods during an event, for the analysis of
+capacity and quotas.
+"""
 
 from __future__ import annotations
 
@@ -28,9 +34,9 @@ class Workload:
     is_restarted: bool = True
     """Whether the first rollout changes the template by itself. It does not if two versions were given."""
     pods: tuple[Json, ...] = ()
-    """Those of a dump."""
+    """Its pods in a dump."""
     limits: tuple[int, int] | None = None
-    """Those of its autoscaler."""
+    """The minReplicas and maxReplicas of its autoscaler."""
     is_load: bool = False
     """Whether it is the pod of a controller that is not modelled. Nothing is required of it."""
     sets_replicas: bool = False
@@ -41,13 +47,15 @@ class Workload:
     """Whether it is a CronJob or a hook. Its objects are then the Job of one run."""
 
     def in_version(self, version: Version) -> Json | None:
-        """The object that a version has."""
+        """Return the object as it is in a version, or None if that version lacks it."""
         value = self.installed if version in (INSTALLED, EARLIER) else self.updated
         is_as_given = version == INSTALLED or (version == Version(1) and not self.is_restarted)
         if value is None or is_as_given or self.ref.kind not in ROLLING:
             return value
         template = value["spec"]["template"]
-        added = {RESTARTED: str(version.number)} | ({NEVER_READY: "true"} if version.is_bad else {})
+        added = {RESTARTED: str(version.number)}
+        if version.is_bad:
+            added[NEVER_READY] = "true"
         metadata = template["metadata"] | {"annotations": (template["metadata"].get("annotations") or {}) | added}
         return value | {"spec": value["spec"] | {"template": template | {"metadata": metadata}}}
 
@@ -55,20 +63,20 @@ class Workload:
     def versions(self) -> list[Json]:
         """The objects that were given."""
         given = [self.installed] if self.installed is self.updated else [self.installed, self.updated]
-        return [each for each in given if each is not None]
+        return [value for value in given if value is not None]
 
     def is_changed(self, old: Version, new: Version) -> bool:
         """Whether applying a version after another one does anything."""
         return self.in_version(old) != self.in_version(new) or (new.number == 1 and self.reset is not None)
 
     def changes_in(self, stages: Sequence[Stage]) -> int:
-        """How many of the versions that the stages apply differ from the one before."""
+        """Return how many of the versions that the stages apply differ from their predecessor."""
         versions = [INSTALLED, *[version for stage in stages for version in stage.versions]]
         return sum(self.is_changed(old, new) for old, new in pairwise(versions))
 
     def replicas(self, stages: Sequence[Stage]) -> int:
-        """The most pods that it wants to have; for a DaemonSet, on each node."""
-        wanted = [each["spec"].get("replicas", each["spec"].get("parallelism", 1)) for each in self.versions]
+        """Return the most replicas that it requests during an event. For a DaemonSet, that is per node."""
+        wanted = [value["spec"].get("replicas", value["spec"].get("parallelism", 1)) for value in self.versions]
         if self.limits and any("scale" in stage.events for stage in stages):
             wanted.append(self.limits[1])
         return int(max(*wanted, self.reset or 0))
@@ -85,25 +93,31 @@ class Workload:
         return max(self.replicas(stages), len(self.pods)) > REPLICAS_MAX
 
     def peak(self, stages: Sequence[Stage]) -> int:
-        """The most pods that take room on usable nodes at once, terminating ones included; for a DaemonSet, on each node."""
+        """Return the most pods, terminating ones included, that occupy usable nodes at a time. For a DaemonSet, per node."""
         if self.ref.kind in ("StatefulSet", "Pod") or (self.ref.kind == "DaemonSet" and not self._surges):
             return self.replicas(stages) if self.ref.kind == "DaemonSet" else max(self.replicas(stages), len(self.pods))
+        # Each rollout can add a full set of pods while the old ones terminate. So can a disruption during it, and a failover.
         generations = 1
         for number, stage in enumerate(stages):
             changes = self.changes_in(stages[: number + 1]) - self.changes_in(stages[:number])
-            is_disturbed = changes and (self.reset is not None or any(each in (*FAULTS, "scale") for each in stage.events))
-            generations = max(generations, 1 + changes + bool(is_disturbed) + ("failover" in stage.events))
+            is_disturbed = changes and (self.reset is not None or any(event in (*FAULTS, "scale") for event in stage.events))
+            overlapping = 1 + changes
+            if is_disturbed:
+                overlapping += 1
+            if "failover" in stage.events:
+                overlapping += 1
+            generations = max(generations, overlapping)
         wanted = generations * self.replicas(stages)
         return wanted if self.ref.kind == "DaemonSet" else wanted + max(0, len(self.pods) - self.replicas(stages))
 
     @property
     def _surges(self) -> bool:
-        limits = [each["spec"]["updateStrategy"].get("rollingUpdate") or {} for each in self.versions]
-        return any(each.get("maxSurge") not in (None, 0, "0%") for each in limits)
+        limits = [value["spec"]["updateStrategy"].get("rollingUpdate") or {} for value in self.versions]
+        return any(limit.get("maxSurge") not in (None, 0, "0%") for limit in limits)
 
 
 def template_of(value: Json) -> Json:
-    """The pod template of a workload. A pod is its own."""
+    """Return the pod template of a workload. A bare pod is its own template."""
     if value["kind"] != "Pod":
         template: Json = value["spec"]["template"]
         return template

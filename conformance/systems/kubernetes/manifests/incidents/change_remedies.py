@@ -1,4 +1,9 @@
-"""What to do about a violation that the difference between two versions causes, and that neither has by itself."""
+"""Advice for violations that are caused by the step from one release to the next (`kubeproof manifests --from`).
+
+Each version may be fine by itself, while the change removes a ConfigMap that pods still need, resets the replicas, or alters a
+Service's selector. The advice says what to keep from the deployed version. Unlike the patches of `remedies`, it is only text,
+and is not verified by another exploration.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +25,7 @@ def advise_on_change(counterexample: Counterexample, problem: Problem) -> Iterat
     violation = counterexample.violation
     causes = "\n".join([violation.message, *ending(counterexample)])
     for missing in problem.change.missing:
+        # The look-ahead keeps a message about `config` from matching one about `config-2`.
         if re.search(rf"{re.escape(missing.message)}(?![\w/-]|\.\w)", causes):
             yield _advise_on_reference(missing)
     if not applies_change(counterexample.event):
@@ -49,8 +55,8 @@ def _advise_on_resets(violation: Violation, problem: Problem) -> Iterator[str]:
 
 def _advise_on_scaling(violation: Violation, problem: Problem) -> Iterator[str]:
     """Yield advice if the change leaves a budget fewer replicas than it requires, as it does by omitting the field."""
-    old = {ref_of(each): each.get("spec", {}) for each in problem.old or ()}
-    new = {ref_of(each): each.get("spec", {}) for each in problem.objects}
+    old = {ref_of(value): value.get("spec", {}) for value in problem.old or ()}
+    new = {ref_of(value): value.get("spec", {}) for value in problem.objects}
     required = new[violation.subject].get("minAvailable") if violation.subject in new else None
     replicas = {ref: new[ref].get("replicas", 0) for ref in violation.workloads if ref in new}
     if not isinstance(required, int) or sum(replicas.values()) >= required:
@@ -62,8 +68,8 @@ def _advise_on_scaling(violation: Violation, problem: Problem) -> Iterator[str]:
 
 
 def _advise_on_service(violation: Violation, problem: Problem) -> Iterator[str]:
-    old = {ref_of(each): each for each in problem.old or ()}
-    new = {ref_of(each): each for each in problem.objects}
+    old = {ref_of(value): value for value in problem.old or ()}
+    new = {ref_of(value): value for value in problem.objects}
     service = violation.subject
     if service is None or service not in old or service not in new:
         return
