@@ -1,4 +1,9 @@
-"""The API server as an ASGI application."""
+"""The ASGI application that puts the reference API server on HTTP, for `kubeproof serve` and the operator harness.
+
+It checks the bearer token, converts an HTTP request to the reference's `Request`, passes that to a handler (handler.py), and
+sends the response. For a watch it keeps the connection open, and streams events and periodic bookmarks as JSON lines or over a
+WebSocket. Streams of pods, such as logs and exec, are left to pod_streams.py.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +42,7 @@ class OpenWatch(Protocol):
 
 
 class Answers(Protocol):
-    """Answers requests. The number of a request connects it with the events of its watch."""
+    """Responds to requests. The number of a request connects it with the events of its watch."""
 
     async def answer(self, request: Request) -> tuple[int, Response]: ...
 
@@ -90,8 +95,8 @@ class Application:
         self._is_stopping = True
         if self._streams:
             self._streams.is_stopping = True
-        for each in self._open:
-            each.set()
+        for changed in self._open:
+            changed.set()
 
     def _authenticate(self, scope: Mapping[str, Any], headers: dict[str, str]) -> None:  # noqa: ARG002
         """Change the headers so that the API server finds the sender in them. Raises ApiError."""
@@ -163,7 +168,7 @@ class Application:
 
 
 def _headers(lines: Iterable[tuple[bytes, bytes]]) -> dict[str, str]:
-    """The headers of a request. Those of impersonation may be repeated, and name users and groups in UTF-8."""
+    """Decode the headers of a request. Those of impersonation may be repeated, and name users and groups in UTF-8."""
     headers: dict[str, str] = {}
     for key, value in lines:
         name = key.decode("latin-1")
@@ -176,7 +181,7 @@ def _headers(lines: Iterable[tuple[bytes, bytes]]) -> dict[str, str]:
 
 
 async def _json_body(receive: Receive, content_type: str) -> bytes:
-    """The body of a request. Large YAML takes seconds, in which other requests are answered."""
+    """Read a request's body, and convert YAML to JSON. That can take seconds, so it runs in a thread."""
     body = await request_body(receive)
     if not is_yaml(content_type):
         return body
@@ -187,7 +192,7 @@ async def _json_body(receive: Receive, content_type: str) -> bytes:
 
 
 def _seconds(request: Request) -> int:
-    """Duration of a watch."""
+    """Return the duration of a watch in seconds."""
     given = request.query.get("timeoutSeconds", "")
     return int(given) if given.isdecimal() and int(given) else WATCH_S
 

@@ -1,4 +1,8 @@
-"""Runs a cluster in a thread, for as long as a test or a command needs it."""
+"""Runs `kubeproof serve` in a background thread for the duration of a `with` block.
+
+This is how `kubeproof serve -- COMMAND` and Python tests get a temporary cluster. The block starts once the server accepts
+requests, and gets its URL and kubeconfig. A failure of the server is raised in the caller's thread.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Runs the command of `kubeproof serve -- COMMAND`, and leaves none of its processes behind."""
+"""Runs the user's command in `kubeproof serve -- COMMAND`, typically a test suite, and returns its exit code.
+
+Signals are forwarded to the command, which gets a grace period to clean up while the cluster is still running. Then it is
+killed, so that none of its processes is left behind.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +60,10 @@ def run_command(command: Sequence[str], environment: Mapping[str, str]) -> Ended
 def _wait(process: subprocess.Popen[bytes], received: list[int], *, has_group: bool) -> int:
     def send(number: int) -> None:
         with suppress(ProcessLookupError, PermissionError):  # macOS refuses signals to a group of zombies
-            os.killpg(process.pid, number) if has_group else process.send_signal(number)
+            if has_group:
+                os.killpg(process.pid, number)
+            else:
+                process.send_signal(number)
 
     deadline = inf
     sent = 0
@@ -64,7 +71,7 @@ def _wait(process: subprocess.Popen[bytes], received: list[int], *, has_group: b
         for number in received[sent:]:
             send(number)
             deadline = min(deadline, time.monotonic() + GRACE_S)
-            sent = sent + 1
+            sent += 1
         with suppress(subprocess.TimeoutExpired):
             process.wait(POLL_S)
     send(signal.SIGKILL)

@@ -1,4 +1,9 @@
-"""Runs the components of a control plane beside the API server: after each change, and each second."""
+"""Runs the reference's controllers, scheduler and kubelets in the same process as the API server of `kubeproof serve`.
+
+They make it a whole cluster, in which a Deployment gets running pods. `control_plane` assembles the components. `Components`
+drives them in the server's event loop: after each change, when a timer is due, and once a second. They call the handler
+directly, without HTTP, and yield in between so that external clients are served.
+"""
 
 from __future__ import annotations
 
@@ -37,20 +42,20 @@ def control_plane(
     cloud: Cloud | None = None,
     release: Release = MIXED,
 ) -> tuple[Start, ...]:
-    """The controllers, the scheduler, a kubelet for each node, and a `cloud` in which the nodes are instances.
+    """Return the starters of the controllers, the scheduler and a kubelet for each node. The nodes are instances of `cloud`.
 
-    Components that run elsewhere are left out by their names, which are those of their leases, and so are single controllers.
-    `root_ca` has the certificates with which pods verify the API server. `rules` say how the containers of some images behave.
-    With `is_reversed`, components and controllers take their turns in the opposite order.
+    `without` names the components (by their leases) and single controllers that run elsewhere. `root_ca` has the certificates
+    with which pods verify the API server. `rules` say how the containers of some images behave. With `is_reversed`, components
+    and controllers take their turns in the opposite order.
     """
-    found = machines(nodes) if isinstance(nodes, int) else nodes
-    for machine in found:
+    node_machines = machines(nodes) if isinstance(nodes, int) else nodes
+    for machine in node_machines:
         machine.behaviours = StandIn(rules).behaviour
         machine.writes_events = True
         machine.kubelet_version = release.git_version
     options = CONTROLLER_OPTIONS._replace(root_ca=root_ca, time_zones=ZoneInfo, hashed=hashed)
-    cloud = cloud or cloud_of(found)
-    masters = master(
+    cloud = cloud or cloud_of(node_machines)
+    components = master(
         cloud,
         random.choice,
         configuration,
@@ -60,8 +65,8 @@ def control_plane(
         without=without,
         release=release,
     )
-    starts = [each.start for each in masters if each.lease not in without]
-    starts += [partial(Kubelet, each) for each in found]
+    starts = [component.start for component in components if component.lease not in without]
+    starts += [partial(Kubelet, machine) for machine in node_machines]
     return tuple(reversed(starts) if is_reversed else starts)
 
 
@@ -76,7 +81,7 @@ class Components(Processes):
             self.start(str(number), start)
 
     async def run(self) -> None:
-        """Run until the task is cancelled. Requests of other clients are answered in between."""
+        """Run until the task is cancelled. Requests of other clients are served in between."""
         loop = asyncio.get_running_loop()
         due = loop.time() + PERIOD_S
         while True:
@@ -94,7 +99,7 @@ class Components(Processes):
                     await asyncio.sleep(0)
 
     def _idle_s(self) -> float:
-        """How long there is nothing to do if nothing changes."""
+        """Return the time until the next timer of a component."""
         return max(0.0, self.next_time() - self._now())
 
     def _take_turn(self, name: str) -> Iterator[None]:

@@ -1,4 +1,8 @@
-"""The certificate of a server, and the kubeconfig with which clients find and trust it."""
+"""Creates the self-signed TLS certificate of `kubeproof serve`, and the kubeconfig with which clients find and trust it.
+
+The certificate is its own authority, so the kubeconfig simply embeds it, along with the administrator's token. The file is
+readable only by its owner, and starts with a marker, so that a kubeconfig from another source is never overwritten.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +40,7 @@ class Certificate(NamedTuple):
 
 
 def certificate(address: str, now: datetime, hosts: Sequence[str] = ()) -> Certificate:
-    """A new certificate for a server at an IP address, which may have further names."""
+    """Generate a certificate for a server at an IP address, which may have further DNS names."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, NAME)])
     names = x509.SubjectAlternativeName([*map(x509.DNSName, ("localhost", *hosts)), x509.IPAddress(ip_address(address))])

@@ -1,4 +1,9 @@
-"""Where calls of webhooks may go: the options --service and --webhook-network."""
+"""The options that say where `kubeproof serve` may send webhook calls: `--service` and `--webhook-network`.
+
+The cluster runs no containers, so a webhook's Service leads nowhere unless `--service NAMESPACE/NAME=URL` maps it to a real
+server. A webhook configuration can also name any URL, so calls are restricted to loopback and to the networks that the user
+allows. webhook_client.py enforces both.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +45,7 @@ class Destinations(NamedTuple):
         """Whether a connection may be made to an IP address."""
         parsed = ip_address(address)
         parsed = getattr(parsed, "ipv4_mapped", None) or parsed
-        return parsed.is_loopback or any(parsed in each for each in self.networks)
+        return parsed.is_loopback or any(parsed in network for network in self.networks)
 
 
 def _is_url(text: str) -> bool:

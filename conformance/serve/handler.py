@@ -1,6 +1,8 @@
-"""Answers the requests of all clients, one after the other. What a request changes is saved before it is answered.
+"""The core of `kubeproof serve`: executes each request on the reference API server, persists it and records it.
 
-While a request waits for webhooks, others are answered: a webhook may be a client, too.
+HTTP clients and the built-in components share one `Handler`. Requests run one at a time, which makes the trace replayable, and
+what a request changes is saved before it gets its response. Only a request that calls webhooks is suspended, so that others can
+run meanwhile: a webhook may be an API client, too.
 """
 
 from __future__ import annotations
@@ -40,7 +42,7 @@ REQUEST_S = 34
 
 
 def present() -> str:
-    """The present time as metadata shows it."""
+    """Return the current time in the format of object metadata."""
     return _formatted(int(time.time()))
 
 
@@ -50,7 +52,7 @@ def _formatted(second: int) -> str:
 
 
 class Clock:
-    """The time as metadata shows it. It stands still while a request is answered, so that a Run has all times."""
+    """The API server's clock. It is frozen while a request runs, so the one time in the trace suffices for a replay."""
 
     def __init__(self, now: Callable[[], str]) -> None:
         self._now = now
@@ -66,9 +68,9 @@ class Clock:
 
 
 class Handler:
-    """Clients over HTTP and the components of the control plane use the same one.
+    """Executes the requests of HTTP clients and of the control plane's components.
 
-    If a change cannot be saved or recorded, the server must end, as etcd does. Its memory has a write that it has not
+    If a change cannot be saved or recorded, the server must exit, as etcd does. Its memory has a write that it has not
     acknowledged, so from then on no client gets a state or an event.
     """
 
@@ -104,7 +106,7 @@ class Handler:
         return bool(self._waiting)
 
     def handle(self, request: Request) -> tuple[int, Response]:
-        """Answer a request at once, without webhooks. Returns its number, too, by which a Run connects what belongs together."""
+        """Respond to a request immediately, without webhooks. Also return the request's number in the trace."""
         number, response = self._begun(request, Webhooks.SKIPPED)
         assert isinstance(response, Response)
         return number, response
@@ -123,13 +125,13 @@ class Handler:
             with self._writing():
                 now = self._clock.read()
                 operation = self._server.api.handle(request, self._server.context(webhooks))
-                found = self._advanced(operation, None, f"{request.method} {request.path}")
-                shown = rejected(request) if isinstance(found, Response) and found.code == 401 else request
-                self._recording.request(number, now, shown, skips_webhooks=webhooks is Webhooks.SKIPPED)
-                if isinstance(found, Calls):
-                    return number, self._wait(number, operation, found)
-                self._recording.response(number, found)
-                return number, found
+                outcome = self._advanced(operation, None, f"{request.method} {request.path}")
+                recorded = rejected(request) if isinstance(outcome, Response) and outcome.code == 401 else request
+                self._recording.request(number, now, recorded, skips_webhooks=webhooks is Webhooks.SKIPPED)
+                if isinstance(outcome, Calls):
+                    return number, self._wait(number, operation, outcome)
+                self._recording.response(number, outcome)
+                return number, outcome
         return number, self._failed()
 
     def _failed(self) -> Response:
@@ -141,7 +143,7 @@ class Handler:
         return task
 
     async def _finished(self, number: int, operation: Operation[Any], calls: Calls) -> Response:
-        """Make the calls of an operation until it ends. That for a watch ends without a response."""
+        """Call an operation's webhooks until it is finished. The conversion for a watch finishes without a response."""
         end = asyncio.get_running_loop().time() + REQUEST_S
         try:
             while True:
@@ -149,12 +151,13 @@ class Handler:
                 if self._failure is None:
                     with self._writing():
                         self._recording.results(number, calls, results)
-                        found = self._advanced(operation, results, f"request {number}")
-                        if not isinstance(found, Calls):
-                            if found is not None:
-                                self._recording.response(number, found)
-                            return found or Response(200)
-                        self._recording.calls(number, calls := found)
+                        outcome = self._advanced(operation, results, f"request {number}")
+                        if not isinstance(outcome, Calls):
+                            if outcome is not None:
+                                self._recording.response(number, outcome)
+                            return outcome or Response(200)
+                        calls = outcome
+                        self._recording.calls(number, calls)
                         continue
                 return self._failed()
         finally:
@@ -175,19 +178,20 @@ class Handler:
         note_error(where, error)
 
     def _advanced(self, operation: Operation[Response], results: Sequence[Result] | None, name: str) -> Response | Calls:
-        """Take an operation to its end, or to its next calls."""
+        """Run an operation until it is finished or calls webhooks, and save what it has changed."""
         try:
-            found = self._server.run(until_calls(operation, results))
+            outcome = self._server.run(until_calls(operation, results))
         except InvalidInput:  # the store also saves by itself, when much has changed
             raise
         except Exception as error:
             self.handle_crash(name, error)
-            found = Response(500, internal_error(f"{type(error).__name__}: {error}").status())
+            outcome = Response(500, internal_error(f"{type(error).__name__}: {error}").status())
         self._save()
-        return found
+        return outcome
 
     @contextmanager
     def _writing(self) -> Iterator[None]:
+        """Catch a failure to write a file in a block, and mark the server as failed. Execution continues after the block."""
         try:
             yield
         except InvalidInput as failure:
@@ -214,7 +218,7 @@ class Handler:
         return False
 
     def events(self, number: int, watch: Watch, *, with_bookmark: bool = False) -> list[Event]:
-        """The events of the watch that a request has opened, since the last call."""
+        """Return and record the events of a request's watch since the last call."""
         if self._failure:
             return []
         now = self._clock.read()

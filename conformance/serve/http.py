@@ -1,4 +1,8 @@
-"""HTTP messages in ASGI's form: request bodies, and the headers and bodies of responses."""
+"""ASGI helpers that read request bodies and write responses the way kube-apiserver does, for application.py.
+
+They enforce its limit on the size of a body, encode a response as JSON, YAML, text or bytes, and turn the reference's warnings
+into `Warning` headers.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ YAML = "application/yaml"
 
 
 async def request_body(receive: Receive) -> bytes:
-    """The whole body of a request. Raises ApiError if it is too large, and ConnectionError if the client has gone."""
+    """Read a whole body. Raises ApiError if it is too large, and ConnectionError if the client has disconnected."""
     body = bytearray()
     while True:
         message = await receive()
@@ -43,10 +47,10 @@ async def until_closed(receive: Receive) -> None:
 
 
 def encoded(value: Any, *, is_sorted: bool = False) -> bytes:
-    """An object as JSON."""
+    """Encode a value as JSON."""
     try:
         return msgspec.json.encode(value, order="sorted" if is_sorted else None)
-    except UnicodeEncodeError:  # half a character, as JSON can have it
+    except UnicodeEncodeError:  # a lone surrogate, which JSON allows
         return json.dumps(value, separators=(",", ":"), ensure_ascii=False, sort_keys=is_sorted).encode("utf-8", "surrogatepass")
 
 

@@ -1,4 +1,9 @@
-"""Serves an application over HTTPS until the program is stopped."""
+"""Runs an ASGI application on uvicorn with TLS, until a signal or another thread stops it.
+
+`kubeproof serve` needs a few changes to uvicorn's server. A background task, such as the controllers, runs for as long as the
+server, and its failure ends the server. A signal is a normal exit. And shutdown ends open watches and idle connections
+promptly, instead of waiting for their clients.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +73,7 @@ def serve_https(
 
 
 def configuration(application: Callable[..., Any], **options: Any) -> uvicorn.Config:
-    """How uvicorn serves an application, with further options of its own."""
+    """Return uvicorn's configuration for an application. `options` are passed on to it."""
     return uvicorn.Config(
         application,
         http=JoiningProtocol,
@@ -88,7 +93,7 @@ def listen(address: str, port: int, option: str = "--port") -> socket.socket:
     """Listen on a port; 0 is any free one. Raises InvalidInput, which names the option."""
     try:
         listener = socket.create_server((address, port), family=socket.AF_INET6 if ":" in address else socket.AF_INET)
-        # Each connection inherits it. Otherwise the body of an answer waits 40 ms until the client has confirmed the head.
+        # Each connection inherits it. Otherwise the body of a response waits 40 ms for the client to acknowledge the head.
         listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return listener
     except OSError as error:
@@ -97,7 +102,7 @@ def listen(address: str, port: int, option: str = "--port") -> socket.socket:
 
 
 def url_of(listener: socket.socket) -> str:
-    """The address for clients."""
+    """Return the URL at which clients reach a listener."""
     address, port = listener.getsockname()[:2]
     return f"https://[{address}]:{port}" if ":" in address else f"https://{address}:{port}"
 
@@ -145,10 +150,12 @@ class _Server(uvicorn.Server):
         hanging_up.cancel()
 
     async def _hang_up(self) -> None:
-        """Close the connections of idle clients. They do not answer the end of TLS, for which asyncio would wait."""
+        """Close the connections of idle clients. They do not respond to the TLS shutdown, for which asyncio would wait."""
         while True:
             await asyncio.sleep(POLL_S)
-            for connection in [*self.server_state.connections] if not self.server_state.tasks else []:
+            if self.server_state.tasks:
+                continue
+            for connection in [*self.server_state.connections]:
                 if connection.transport.get_write_buffer_size() == 0:
                     connection.transport.abort()
 

@@ -1,4 +1,9 @@
-"""Keeps a store in a folder: a file with the changes of its backend, a line for each commit."""
+"""Persists the store of `kubeproof serve --data FOLDER` in an append-only log, so that it survives a restart.
+
+The reference store lives in memory. Each commit of its backend is appended to store.ndjson as one line, and synced before the
+write is acknowledged. At startup the log is replayed, a torn last line is dropped, and the file is compacted to a single
+commit. A lock on the folder keeps a second server out.
+"""
 
 from __future__ import annotations
 
@@ -113,9 +118,11 @@ def _replace(path: Path, commit: Commit) -> None:
 
 
 def _read(path: Path) -> Committed:
-    """The state after all commits of the file."""
+    """Return the state after all commits in the file."""
+    if not path.exists():
+        return Committed((), (), ())
     buckets: tuple[dict[Any, Any], dict[Any, Any], dict[Any, Any]] = ({}, {}, {})
-    for commit in _commits(path) if path.exists() else ():
+    for commit in _commits(path):
         changes: tuple[list[tuple[Any, Any]], ...] = (commit.key, commit.meta, commit.lease)
         for bucket, changed in zip(buckets, changes, strict=True):
             for key, value in changed:
@@ -127,20 +134,20 @@ def _read(path: Path) -> Committed:
 
 
 def _commits(path: Path) -> Iterator[Commit]:
-    """The complete commits of the file. Raises InvalidInput if it has anything but commits and beginnings of commits.
+    """Yield the complete commits in the file. Raises InvalidInput if it has anything but whole and truncated commits.
 
-    The last one is cut off if the server was killed before it responded. Earlier versions went on after a short write, so a line
-    of theirs may have commits that are cut off before a complete one.
+    The last one is truncated if the server was killed before it responded. Earlier versions of kubeproof continued after a
+    short write, so one of their lines may have truncated commits before a complete one.
     """
     *lines, unended = path.read_bytes().split(b"\n")
     for number, line in enumerate([*lines, unended], 1):
         parts = [part for part in BEFORE_COMMIT.split(line) if part]
-        for place, part in enumerate(parts, 1):
+        for position, part in enumerate(parts, 1):
             try:
                 yield msgspec.json.decode(part, type=Commit)
             except msgspec.MsgspecError as error:
                 if number > len(lines):
                     continue
-                if place == len(parts) or not (part == b"{" or part.startswith(b'{"')):
+                if position == len(parts) or not (part == b"{" or part.startswith(b'{"')):
                     raise InvalidInput(str(path), number, f"expected a commit of a store: {error}") from None
                 note(f"{path}:{number}: an earlier version has written a commit only in part; its changes are lost")

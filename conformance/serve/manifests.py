@@ -1,4 +1,8 @@
-"""`--apply`: reads manifests, and applies them as `kubectl apply --server-side` does."""
+"""Reads manifests and applies them to the reference API server, as `kubectl apply --server-side` does.
+
+This implements `kubeproof serve --apply`, and the setup of operator tests. Objects are sorted so that Namespaces and CRDs come
+before their users, and webhook configurations last. A rejection is reported with the manifest's file and line.
+"""
 
 from __future__ import annotations
 
@@ -26,12 +30,12 @@ Handle = Callable[[Request], Response]
 
 
 def read_manifests(paths: Iterable[str]) -> list[Manifest]:
-    """The objects in files and folders, in the order in which they are applied. Raises InvalidInput."""
+    """Return the objects in files and folders, in the order in which they are applied. Raises InvalidInput."""
     return in_order(map(_addressed, files.read_manifests(paths, Limits(), is_recursive=False)))
 
 
 def in_order(manifests: Iterable[Manifest]) -> list[Manifest]:
-    """The objects in the order in which they are applied."""
+    """Return the objects in the order in which they are applied."""
     return sorted(manifests, key=_rank)
 
 
@@ -49,7 +53,7 @@ def apply(manifest: Manifest, handle: Handle, warn: Callable[[str], None] = note
 
 
 def message_of(response: Response) -> str:
-    """The message of an error response, in one line and without confidential values."""
+    """Return the message of an error response, in one line and without confidential values."""
     message = response.body.get("message") if isinstance(response.body, dict) else response.body
     return " ".join(conceal_rejection(str(message)).split())
 
@@ -67,15 +71,19 @@ def _addressed(manifest: Manifest) -> Manifest:
 
 def _rank(manifest: Manifest) -> int:
     kind = manifest.value["kind"]
-    return FIRST.index(kind) if kind in FIRST else len(FIRST) + (kind in LAST)
+    if kind in FIRST:
+        return FIRST.index(kind)
+    return len(FIRST) + 1 if kind in LAST else len(FIRST)
 
 
 def path_of(value: Object, handle: Handle) -> str | None:
-    """The path of an object, by the discovery of the server; None if it does not serve the kind."""
+    """Return the API path of an object, using the server's discovery. Return None if it does not serve the kind."""
     version, kind, metadata = (value[name] for name in ("apiVersion", "kind", "metadata"))
     root = f"/apis/{version}" if "/" in version else f"/api/{version}"
     discovered = handle(Request("GET", root, {}, HEADERS)).body
-    for resource in discovered.get("resources", ()) if isinstance(discovered, dict) else ():
+    if not isinstance(discovered, dict):
+        return None
+    for resource in discovered.get("resources", ()):
         if resource["kind"] == kind and "/" not in resource["name"]:
             namespace = f"/namespaces/{metadata.get('namespace') or 'default'}" if resource["namespaced"] else ""
             return f"{root}{namespace}/{resource['name']}/{metadata['name']}"

@@ -1,4 +1,11 @@
-"""What a test is made of: the operator with its cluster, the steps, and the faults. All are plain values."""
+"""The input types of the operator harness: the operator with its setup, the user's steps, and the faults to inject.
+
+An `Operator` has what all tests of a campaign share, and an `OperatorTest` what is specific to one. A `Fault` happens either
+during a step or at a `Point`, which identifies one request across runs. For example, `kill-after 2 create pods default/web-*
+#1` kills the operator after it creates the first such pod in step 2. faults.py describes each kind of fault.
+
+All are plain values, so that they can be sent to worker processes.
+"""
 
 from __future__ import annotations
 
@@ -84,12 +91,12 @@ class Operator(NamedTuple):
 
     @property
     def namespace(self) -> str:
-        """That of its service account."""
+        """The namespace of its service account."""
         return (self.service_account or "default").partition("/")[0]
 
     @property
     def title(self) -> str:
-        """What sentences call it."""
+        """Its name in messages and reports."""
         if not self.replaces:
             return THE_OPERATOR
         return "the scheduler" if set(self.replaces) == {SCHEDULER} else "the controller manager"
@@ -113,16 +120,19 @@ class Point(NamedTuple):
 
 
 class Fault(NamedTuple):
-    """A fault, and where it happens. Its text is a name that no other fault has.
+    """A fault, and where it happens. Its text is a unique name.
 
-    Those of AT_WRITES have a `point`. `hold` (the watches of `resource` stand still), `expire` (all watches miss their events
-    and end with 410) and `down` (the operator does not run) last for `span` steps from `step` on. `stale-restart` follows
-    `step`: the API server has seen only the first `changes` of `resource`, not counting updates of the status, and
-    `with_status` also those that followed them. `freeze` pauses the idle leader before `step`. It resumes when its successor
-    has come to `rest` so often, or with 0 at the end of the step, and its watch of `resource` is the last to catch up.
+    The fields that apply depend on the kind:
 
-    Those of AT_REQUESTS have the `point` of a request. `next-step` joins two steps, so its `span` is 2. The events that `hold` or
-    `lag` has held back come singly, or together if it `is_batch`.
+    - The kinds in AT_WRITES and AT_REQUESTS have a `point`. `next-step` joins two steps, so its `span` is 2.
+    - `hold` (the watches of `resource` stall), `expire` (all watches miss their events and end with 410) and `down` (the
+      operator does not run) last for `span` steps from `step` on.
+    - `stale-restart` follows `step`. The API server has observed only the first `changes` of `resource`, not counting status
+      updates. With `with_status`, it has also observed the status updates that followed them.
+    - `freeze` pauses the idle leader before `step`. It resumes when the cluster has been idle `rest` times, or for 0 at the end
+      of the step. Its watch of `resource` is the last to catch up.
+
+    The events that `hold` or `lag` has held back are delivered one by one, or together if `is_batch` is set.
     """
 
     kind: FaultKind
@@ -145,7 +155,9 @@ class Fault(NamedTuple):
             behind = f", behind in {self.resource}" if self.resource else ""
             return f"{self.kind} {self.step}{until}{behind}"
         steps = str(self.step) if self.span == 1 else f"{self.step}-{self.step + self.span - 1}"
-        version = f"@{self.changes}{'+' * self.with_status}" if self.kind == "stale-restart" else ""
+        version = ""
+        if self.kind == "stale-restart":
+            version = f"@{self.changes}+" if self.with_status else f"@{self.changes}"
         return " ".join(filter(None, (self.kind, steps, self.resource, version)))
 
 
@@ -165,5 +177,5 @@ class OperatorTest(NamedTuple):
     """The longest time for which the operator delays its reaction to an event, as the Job controller does to batch them."""
 
     def actor(self, replica: int, title: str) -> str:
-        """Return what sentences call a replica. Only after a pause are there two at the same time, which need numbers."""
-        return f"replica {replica}" if any(each.kind in PAUSES for each in self.faults) else title
+        """Return a replica's name in messages. It needs a number only in tests with a pause, where two run concurrently."""
+        return f"replica {replica}" if any(fault.kind in PAUSES for fault in self.faults) else title

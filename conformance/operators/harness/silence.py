@@ -1,4 +1,9 @@
-"""Measures how long an operator has had nothing to do. Only time in which it sleeps counts, so load does not shorten a wait."""
+"""Measures how long the operator under test has been quiet, so that the harness knows when to stop waiting for it.
+
+An idle process may still wake on a timer, for a retry or a requeue. So play.py waits for a short silence before it moves on,
+and for a longer one after an injected error. Repeated identical requests are polls, and do not break the silence. Only time in
+which the process really sleeps counts, so a busy machine does not shorten the wait.
+"""
 
 from __future__ import annotations
 
@@ -18,12 +23,12 @@ class Silence:
     def __init__(self, timer_s: float = 0.0) -> None:
         self.timer_s = timer_s
         self.unchanged_s = 0.0
-        """Since the last change of an object."""
+        """The time since the last change of an object."""
         self.in_step_s = 0.0
         self.burst = 0
         """The requests since the operator has last slept without waiting for a response."""
         self.silent_s = 0.0
-        """Since the last change, or the last request that was no poll."""
+        """The time since the last change, or the last request that was no poll."""
         self._needed_s = BRIEF_S
         self._repeats = Counter[tuple[str, str, int]]()
 

@@ -1,4 +1,9 @@
-"""Turns the steps of a plan into requests."""
+"""Translates the steps of a test plan into API requests, for play.py.
+
+`create`, `patch`, `apply` and `delete` send what kubectl would. `evict` posts an Eviction, `lose-pod` deletes a pod without a
+grace period, and `lose-node` cuts off a machine and deletes its Node. These three select their target from the cluster's
+current state, by name or by labels. `touch` is the write of another client, for the fault of that name.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +20,7 @@ from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.client.requests import NODES, PODS, create, delete, merge
 
 NODE_LOSS_S = 90
-"""Until then the pods of a deleted node are gone: the pod garbage collector looks every 20 s, and waits for 40 s."""
+"""Within this time the pods of a deleted node are removed: the pod garbage collector runs every 20 s, and waits for 40 s."""
 STRICT = {"fieldManager": QUERY["fieldManager"], "fieldValidation": "Strict"}
 
 
@@ -24,7 +29,7 @@ class NotPossible(Exception):
 
 
 def title(step: Step) -> str:
-    """A step in a few words."""
+    """Describe a step in a few words."""
     metadata = step.value.get("metadata") or {}
     labels = ",".join(f"{name}={value}" for name, value in (metadata.get("labels") or {}).items())
     kind = "" if step.verb.startswith("lose-") else step.value.get("kind")
@@ -72,7 +77,7 @@ def is_taken(step: Step, response: Response) -> bool:
 
 
 def rejection(response: Response) -> str:
-    """Why a step was rejected. The API server quotes the whole patched object before what is wrong with it, which is left out."""
+    """Return why a step was rejected, without the whole patched object that the API server quotes first."""
     return re.sub(r"^.*? is invalid: patch: Invalid value: ", "", message_of(response))
 
 
@@ -84,7 +89,9 @@ def _list_subresources(step: Step, path: str, cluster: Cluster) -> list[str]:
     version = step.value["apiVersion"]
     discovered = cluster.read(Request("GET", f"/apis/{version}" if "/" in version else f"/api/{version}", {}, HEADERS)).body
     prefix = f"{path.split('/')[-2]}/"
-    served = [each["name"].removeprefix(prefix) for each in discovered["resources"] if each["name"].startswith(prefix)]
+    served = [
+        resource["name"].removeprefix(prefix) for resource in discovered["resources"] if resource["name"].startswith(prefix)
+    ]
     if not named:
         return ["", "status"] if "status" in served else [""]
     if named not in served:
@@ -93,7 +100,7 @@ def _list_subresources(step: Step, path: str, cluster: Cluster) -> list[str]:
 
 
 def _patch(step: Step, path: str, subresource: str) -> Request:
-    value = {key: each for key, each in step.value.items() if key != "subresource"}
+    value = {key: child for key, child in step.value.items() if key != "subresource"}
     if subresource:
         path += f"/{subresource}"
     if subresource == "scale":
@@ -104,12 +111,12 @@ def _patch(step: Step, path: str, subresource: str) -> Request:
 
 
 def _pod(selection: Object, cluster: Cluster) -> Object:
-    """The oldest pod with a name or labels. Generated names have another order in each test."""
+    """Return the oldest pod with the given name or labels. Generated names would sort differently in each test."""
     metadata = selection.get("metadata") or {}
     namespace = metadata.get("namespace") or "default"
     name = metadata.get("name")
     labels = metadata.get("labels") or {}
-    created = [each.key for each in cluster.writes if each.old is None]
+    created = [write.key for write in cluster.writes if write.old is None]
     age = {key: index for index, key in enumerate(created)}
     found = [
         key

@@ -1,4 +1,9 @@
-"""The stubs of one test. A command starts in a pod of its own at its first connection, and ends with what it stands for."""
+"""Runs the stubs of one operator test: the user's stand-ins for the servers that the operator connects to (`--stub`).
+
+The test cluster runs no containers, so nothing would respond at the address of, say, a database pod. network.py relays such a
+connection here. A stub's command starts on demand in a pod of its own, once for each pod, Service or host that it stands for,
+and is killed when that object is deleted. A stub can also be a server that the user already runs.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +27,7 @@ RETRY_S = 0.01
 
 
 class Stubs:
-    """They outlive the replicas, as a database does. `folder` is the test's own."""
+    """The running stubs. They survive restarts of the operator, as a database would. `folder` belongs to this test."""
 
     def __init__(self, runtime: Runtime, guard: Guard, folder: Path, directory: str | None, log: Log) -> None:
         self.processes: dict[Target, ProcessTree] = {}
@@ -81,7 +86,7 @@ class Stubs:
 async def _connect_to_server(target: Target, address: Address) -> socket.socket:
     """Connect to the first address of a server that accepts. It is the user's part to run it."""
     try:
-        *others, last = [(str(each[4][0]), address[1]) for each in socket.getaddrinfo(*address, type=socket.SOCK_STREAM)]
+        *others, last = [(str(entry[4][0]), address[1]) for entry in socket.getaddrinfo(*address, type=socket.SOCK_STREAM)]
         for other in others:
             try:
                 return await connect(Host(), other)

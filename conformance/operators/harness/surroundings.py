@@ -1,4 +1,9 @@
-"""What an operator can reach besides the API server: the options --network and --stub."""
+"""Parses `--network` and `--stub` of `kubeproof operator`, which say what the operator can reach besides the API server.
+
+By default it runs in a private network. `--stub 5432=COMMAND` lets a command respond on that port of every pod, and `--stub
+db:5432=localhost:6000` forwards one pod or Service to a server of the user's. `--network host` turns the isolation off.
+network.py and stubs.py put these settings into effect.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The time by which the tested command goes, and with it the API server and the harness."""
+"""The wall clock of one operator test, which the tested command, the API server and the harness share.
+
+For a real process it must be real time. But when the reference's components are tested inside the harness's own process
+(in_process.py), the event loop skips waits and adds them to this clock, so that timers cost no real time.
+"""
 
 from __future__ import annotations
 
@@ -6,7 +10,7 @@ import time
 
 
 class WallClock:
-    """It is real time, but for the waits that were skipped. They can be only if the command runs in the harness's process."""
+    """Real time, plus the waits that were skipped."""
 
     def __init__(self) -> None:
         self.skipped_s = 0.0

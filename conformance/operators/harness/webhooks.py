@@ -1,4 +1,9 @@
-"""Calls the operator's webhooks: each Service of a webhook leads to the replica that leads. No other port is ever dialled."""
+"""Routes the test API server's admission and conversion webhook calls to the operator under test.
+
+In a real cluster they would go through a Service to the operator's pod. Here, every webhook's Service leads to the current
+leader. Its port is detected among those on which it listens: `{webhook_port}`, or else the Service's target port or 9443. Calls
+fail while the operator is down or paused, and no port of another process is ever dialled.
+"""
 
 from __future__ import annotations
 
@@ -38,13 +43,13 @@ class OperatorWebhooks(WebhookClient):
     def look(self) -> None:
         """Find out whether the leader serves webhooks by now, if the cluster has any."""
         replica = self._leader()
-        services = [each for value in self._cluster.objects.values() for each in _services(value)]
+        services = [service for value in self._cluster.objects.values() for service in _services(value)]
         if replica.webhook_port is not None or replica.is_killed or not services:
             return
-        targets = [each.get("targetPort") for key in services for each in self._ports_of(key)]
+        targets = [service_port.get("targetPort") for key in services for service_port in self._ports_of(key)]
         wanted = [replica.launch.webhook_port] if replica.launch.webhook_port else [*targets, DEFAULT_PORT]
         listening = {port for _, port in replica.process.listeners()}
-        if port := next((each for each in wanted if each in listening), None):
+        if port := next((candidate for candidate in wanted if candidate in listening), None):
             replica.webhook_port = self._port = port
             replica.milestones.add(SERVES_WEBHOOKS)
 
@@ -57,8 +62,8 @@ class OperatorWebhooks(WebhookClient):
             elif call.service:
                 self._urls[call.service] = f"https://{LOOPBACK}:{self._port}"
         # The operator's own Service is usually deployed with it, and no part of the setup.
-        results = await super().results([each._replace(is_service_missing=False) for each in calls], end)
-        self.calls += sum(each.outcome == "responded" for each in results)
+        results = await super().results([call._replace(is_service_missing=False) for call in calls], end)
+        self.calls += sum(result.outcome == "responded" for result in results)
         return results
 
     def _ports_of(self, key: Key) -> list[Object]:
@@ -72,19 +77,19 @@ class OperatorWebhooks(WebhookClient):
 
     async def _dialled(self, address: str, port: int, **tls: Any) -> Streams:
         replica = self._leader()
-        is_own = port == replica.webhook_port or any(port == each for _, each in replica.process.listeners())
+        is_own = port == replica.webhook_port or any(port == listening for _, listening in replica.process.listeners())
         if replica.is_killed or replica.is_paused or not is_own:
             raise ConnectionRefusedError
         return await asyncio.open_connection(sock=await connect(replica.host, (address, port)), **tls)
 
 
 def _services(value: Object) -> list[Key]:
-    """The Services of the webhooks that an object configures."""
+    """Return the Services of the webhooks that an object configures."""
     if value["kind"] in CONFIGURATIONS:
         hooks = value.get("webhooks") or []
     elif value["kind"] == "CustomResourceDefinition":
         hooks = [(value["spec"].get("conversion") or {}).get("webhook") or {}]
     else:
         return []
-    found = [(each.get("clientConfig") or {}).get("service") for each in hooks]
-    return [Key("services", each["namespace"], each["name"]) for each in found if each]
+    found = [(hook.get("clientConfig") or {}).get("service") for hook in hooks]
+    return [Key("services", service["namespace"], service["name"]) for service in found if service]
