@@ -1,4 +1,8 @@
-"""Judges recordings of any format."""
+"""The engine behind `kubeproof check`: did a recorded trace, log or client history obey the specification?
+
+check.py detects the format of the input and runs its checker. The checkers themselves are in systems/, and catalogue.py lists
+their formats. skipped.py names the files of a folder that were not checked.
+"""
 
 from kubeproof.conformance.check.check import check_file, check_merged
 

@@ -1,4 +1,8 @@
-"""Finds what a folder has besides the files that were checked, so that `holds` is not taken for a verdict on all of it."""
+"""Lists the files of a folder that `kubeproof check` did not recognise.
+
+A folder of logs often has files in no known format. The result names them, so that `holds` is not taken for a verdict on the
+whole folder.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +12,7 @@ from pathlib import Path
 
 
 def skipped_in(folder: Path, recognised: Sequence[str]) -> list[str]:
-    """Return the other files, relative to the folder. A subfolder without a recognised file stands for all that it has."""
+    """Return the other files, relative to the folder. A subfolder without any recognised file is one entry."""
     known = {os.path.realpath(each) for each in recognised}
     # A file may be a link, as those of /var/log/containers are: both its own folder and that of its target count.
     parents = {*map(os.path.realpath, {parent for each in (*recognised, *known) for parent in Path(each).parents})}
@@ -18,7 +22,8 @@ def skipped_in(folder: Path, recognised: Sequence[str]) -> list[str]:
         for path in waiting.pop().glob("*"):
             real = os.path.realpath(path)
             if real not in known and real not in parents:
-                skipped.append(f"{path.relative_to(folder)}{'/' * os.path.isdir(path)}")
+                slash = "/" if os.path.isdir(path) else ""
+                skipped.append(f"{path.relative_to(folder)}{slash}")
             elif real in parents and not path.is_symlink():  # Jepsen's `latest` repeats a folder
                 waiting.append(path)
     return sorted(skipped)

@@ -1,4 +1,9 @@
-"""Results of the functions. They show themselves as the command line does, and as a table in notebooks."""
+"""The objects that the library's functions return, such as `Checked` from `kubeproof.check`.
+
+An outcome is the public, frozen view of an engine's Result: the most useful fields of `--json`, with defaults for absent ones.
+That keeps the internal types in run/details/ free to change. It prints as on the command line, in colour in a notebook, and
+`require` turns it into a test's assertion.
+"""
 
 from __future__ import annotations
 
@@ -198,7 +203,7 @@ Kind = TypeVar("Kind", bound=Outcome)
 
 
 def outcome(kind: type[Kind], result: Result, lines: Lines = lines_for_people) -> Kind:
-    """The typed form of a result."""
+    """Convert a result to an outcome of this class. `lines` formats its text."""
     result = substantiated(result)
     return msgspec.convert(result.as_json() | {"holds": result.verdict is Verdict.HOLDS, "text": _text(result, lines)}, kind)
 

@@ -1,13 +1,16 @@
-"""The pytest plugin: gives tests a cluster, judges what they have recorded, and explains a violation in their failure.
+"""The pytest plugin: gives a test a cluster, or checks the traces that it has written.
 
-def test_failover(kubeproof_recording):
-    run_my_cluster(trace=kubeproof_recording)
+A test that passes its own assertions still fails if its trace violates a property, with the explanation of `kubeproof check`.
+pytest loads this module in every project that has kubeproof installed, so the engines are imported only when a test uses them.
 
-@pytest.mark.kubeproof("server-1.log", "server-2.log")
-def test_restart(tmp_path): ...
+    def test_failover(kubeproof_recording):
+        run_my_cluster(trace=kubeproof_recording)
 
-@pytest.mark.kubeproof_cluster("config/crd")
-def test_operator(kubeproof_cluster): ...
+    @pytest.mark.kubeproof("server-1.log", "server-2.log")
+    def test_restart(tmp_path): ...
+
+    @pytest.mark.kubeproof_cluster("config/crd")
+    def test_operator(kubeproof_cluster): ...
 """
 
 from __future__ import annotations
@@ -28,7 +31,7 @@ MARKER = "kubeproof(*paths, format_=None): check these traces after the test; re
 CLUSTER_MARKER = "kubeproof_cluster(*apply, ...): arguments of kubeproof.serve; relative paths are inside of the root folder"
 FIXTURE = "kubeproof_recording"
 ABSENT = "kubeproof.absent"
-"""A property of a test's report: the required properties that its recording does not have. Reports also cross processes."""
+"""The key under which a test's report lists the required properties that its trace lacks. Reports also cross processes."""
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -66,7 +69,7 @@ def kubeproof_cluster(request: pytest.FixtureRequest, monkeypatch: pytest.Monkey
 
 @pytest.hookimpl(wrapper=True, trylast=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> Generator[None, object, object]:
-    """Judge the recordings of a test that has passed."""
+    """Check the traces of a test that has passed."""
     done = yield
     recording = pyfuncitem.funcargs.get(FIXTURE)
     folder = pyfuncitem.funcargs.get("tmp_path", Path())
@@ -83,6 +86,7 @@ def _require_support() -> None:
 
 
 def _judge(test: pytest.Function, paths: list[Path], format_: str | None = None) -> None:
+    """Fail the test unless its trace holds, and has checked those of the project's required properties that apply to it."""
     _require_support()
     from kubeproof.conformance.library.functions import check
     from kubeproof.conformance.run.verdict import InvalidInput
@@ -93,16 +97,16 @@ def _judge(test: pytest.Function, paths: list[Path], format_: str | None = None)
         project = read_project(test.config.rootpath)
         required = project.require if project else []
         outcome = check(*paths, format_=format_)
-        own = {id_ for name in (*outcome.properties, *outcome.not_judged) for id_ in find_ids(name)}
-        outcome.require(*(name for name in required if name in own))
+        applicable = {id_ for name in (*outcome.properties, *outcome.not_judged) for id_ in find_ids(name)}
+        outcome.require(*(name for name in required if name in applicable))
     except (AssertionError, InvalidInput) as error:
         raise pytest.fail.Exception(escape(str(error)), pytrace=False) from None
     if required:
-        test.user_properties.append((ABSENT, [name for name in required if name not in own]))
+        test.user_properties.append((ABSENT, [name for name in required if name not in applicable]))
 
 
 class _RequiredNames:
-    """Fails the session if none of its recordings has a required property, so that a misspelt name never passes."""
+    """Fails the session if none of its traces has a required property, so that a misspelt name never passes."""
 
     def __init__(self) -> None:
         self._absent: list[set[str]] = []

@@ -1,4 +1,9 @@
-"""Random requests over few keys, so that they meet."""
+"""Hypothesis strategies for requests of etcd's API, with which `kubeproof.testing` compares a store with the reference.
+
+Keys, revisions and leases come from small sets, so that random requests collide: a range finds what a put wrote, and a compare
+is sometimes true. The sets include edge cases and invalid values. A value is listed several times to make it more likely.
+Arguments are in the order of the fields in impl/store/requests.py.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ from kubeproof.impl.store.requests import (
     TxnRequest,
 )
 
-ALL_KEYS = tuple(bytes(letters) for letters in ([97], [97, 0], [97, 98], [98], [98, 47, 49], [99], [0], [255]))
+ALL_KEYS = (b"a", b"a\x00", b"ab", b"b", b"b/1", b"c", b"\x00", b"\xff")
 FLAG = st.sampled_from([False, False, True])
 KEY = st.sampled_from(ALL_KEYS)
 END = st.sampled_from([b"", b"", b"\x00", b"b", b"c", b"d", b"\xff"])

@@ -1,4 +1,9 @@
-"""`kubeproof.testing`: Hypothesis strategies, and a state machine that compares a store with the reference."""
+"""`kubeproof.testing`: building blocks for users' property-based tests with Hypothesis.
+
+The strategies generate simulated clusters, requests to etcd, and linearizable client histories. `store_machine` is a
+differential test for authors of etcd replacements: it sends random requests to their store and to the reference, and Hypothesis
+shrinks the first difference to a short sequence.
+"""
 
 from __future__ import annotations
 
@@ -35,21 +40,22 @@ def histories(draw: st.DrawFn, clients_max: int = 4, operations_max: int = 12) -
     """Linearizable histories of a key-value store (`kubeproof.conformance.histories`): concurrent, some without an answer."""
     model = KeyValue()
     states = dict[Hashable, Any]()
-    free = [0.0] * draw(st.integers(1, clients_max))
-    found = []
+    idle_from = [0.0] * draw(st.integers(1, clients_max))
+    history = []
+    # Each operation takes effect at `now`, between its call and its return, so the history is linearizable by construction.
     for now in range(1, draw(st.integers(0, operations_max)) + 1):
-        client = draw(st.integers(0, len(free) - 1))
-        if free[client] > now:
+        client = draw(st.integers(0, len(idle_from) - 1))
+        if idle_from[client] > now:
             continue
         key = draw(st.sampled_from("xy"))
         request = draw(st.sampled_from([("read", key), ("write", key, 1), ("write", key, 2), ("delete", key)]))
-        answer = states.get(key) if request[0] == "read" else None
-        states[key] = model.step(states.get(key), request, answer)
-        call = draw(st.floats(free[client], now))
-        is_answered = draw(st.integers(0, 9)) > 0
-        free[client] = draw(st.floats(now, now + 3)) if is_answered else float("inf")
-        found.append(Operation(client, request, answer if is_answered else UNKNOWN, call, free[client]))
-    return found
+        response = states.get(key) if request[0] == "read" else None
+        states[key] = model.step(states.get(key), request, response)
+        call = draw(st.floats(idle_from[client], now))
+        has_response = draw(st.integers(0, 9)) > 0
+        idle_from[client] = draw(st.floats(now, now + 3)) if has_response else float("inf")
+        history.append(Operation(client, request, response if has_response else UNKNOWN, call, idle_from[client]))
+    return history
 
 
 def store_machine(
@@ -80,4 +86,5 @@ def store_machine(
 
 
 def _comparable(answer: Response | StoreError) -> object:
+    """Return a response as it is, and of an error only its type."""
     return type(answer) if isinstance(answer, StoreError) else answer

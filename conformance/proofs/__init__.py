@@ -1,1 +1,11 @@
-"""Proofs and mutation tests of the specifications, for `kubeproof prove` and `kubeproof spec`."""
+"""Runs the proofs of specifications and reports them, for `kubeproof prove` and `kubeproof spec`.
+
+The logic itself is in models/logic: it splits a property into obligations, such as "this action preserves this invariant", and
+gives each to Z3. This package schedules that work and turns it into results.
+
+- prove.py proves properties, and mutants.py checks that broken protocols fail. work.py distributes their tasks, and
+  second_opinion.py repeats obligations with cvc5.
+- custom.py handles a user's specification, which may be wrong. custom_file.py and precedence.py load and lint it, and
+  narration.py explains its counterexamples.
+- describe.py prints a specification, and tla.py exports it to TLA+.
+"""

@@ -1,7 +1,11 @@
-"""The entry point of `kubeproof prove FILE.py`. A user's specification may be wrong, unfinished or vacuous.
+"""The entry point of `kubeproof prove FILE.py`: proves or refutes the properties of a user's specification.
 
-A property holds only by the prover, and is violated only by a run from an initial state. One that fails induction and has no such
-run is strengthened if possible, and else unknown.
+Such a specification may be wrong, unfinished or vacuous, and a failed induction does not say which. So a property holds only if
+the prover says so, and is violated only if a bounded search finds a run from an initial state; for liveness that is a lasso, a
+run that ends in a fair loop. Otherwise we try to infer the missing invariants. If that fails, too, the verdict is `unknown`,
+with the counterexample to induction.
+
+"Controls" are the checks against vacuity, for example that every action is enabled in some reachable state.
 """
 
 from __future__ import annotations
@@ -99,7 +103,10 @@ def _locate_error(error: InvalidInput) -> EvidenceDetails:
 
 
 def _prepare(spec: Specification) -> Specification:
-    """Make every property a claim. Workers get no pictures, because the line of an exception does not leave a worker."""
+    """Give every property a source, since the prover reports only those that have one.
+
+    The user's functions for pictures are removed: if one raised in a worker, its line would be lost.
+    """
     claims = {name: replace(each, source=each.source or "the specification") for name, each in spec.properties.items()}
     theorems = {name: replace(each, source=each.source or "the specification") for name, each in spec.theorems.items()}
     return replace(spec, properties=claims, theorems=theorems, universes=tuple(list_sizes(spec)), pictures={})
@@ -173,7 +180,9 @@ class _Proof:
             if self._is_proven(name)
             for action, _ in each.script.calls()
         }
-        targets: dict[str, Property] = {**self._spec.properties, **({} if self._is_wrong() else self._nevers)}
+        targets = dict(self._spec.properties)
+        if not self._is_wrong():
+            targets |= self._nevers
         decided = {*self._violations, *witnessed, *filter(self._is_proven, targets)}
         return {name: each for name, each in targets.items() if name not in decided}
 
@@ -196,6 +205,7 @@ class _Proof:
         return {result.subject.removeprefix(f"{spec.name} "): result for result in results}
 
     def _strengthen(self) -> None:
+        """Guess invariants that make the undecided properties inductive, and prove each guess. Raises TimeoutError."""
         if not self._list_open():
             return
         end = time.process_time() + STRENGTHEN_S
@@ -279,6 +289,7 @@ class _Proof:
         return self._illustrate(replace(attempt, message=message), target.name, lines, narration.to_run(found))
 
     def _find_failed_induction(self, target: Property) -> Counterexample | None:
+        """Return a small counterexample to induction, for the property itself or else for one that its proof assumes."""
         spec = _omit(self._spec, self._violations)
         target = spec.properties[target.name]
         obligations = [obligation(spec, name) for name in dict.fromkeys((*names_for(spec, target), *names_below(spec, target)))]
@@ -291,6 +302,7 @@ class _Proof:
         return None
 
     def _illustrate(self, result: Result, name: str, lines: list[str], run: Run) -> Result:
+        """Return the result with the property's line in the file, and with the run as text and as a table."""
         file, line = self._file.locate(f"property {name}")
         details = copy(result.get_details(ProofDetails))
         details.line = line
@@ -300,6 +312,7 @@ class _Proof:
         return replace(result, details=details)
 
     def _conclude_actions(self) -> Result:
+        """Return the result of the check that every action is enabled in some reachable state."""
         unseen = [name.removeprefix(NEVER) for name in self._list_open() if name in self._nevers]
         details = figures_of(self._spec.name, len(self._nevers), len(self._nevers) - len(unseen))
         details.sentence = "Every action is enabled in some reachable state."

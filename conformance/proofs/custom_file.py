@@ -1,4 +1,9 @@
-"""A specification in a user's Python file. Such a file is a program: only the command line and the configuration name it."""
+"""Imports the specification in a user's Python file, which is named as FILE.py or FILE.py:NAME.
+
+It picks the Specification among the file's variables, checks that it is well formed, and reports each mistake with the line of
+its declaration. Importing runs the user's code. So only the command line and the configuration may name such a file, and never
+a file of data.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +49,9 @@ def names_file(name: str) -> bool:
 
 def split_name(name: str) -> tuple[Path, str | None]:
     """Split FILE.py[:NAME]."""
-    path, _, chosen = (name, "", "") if name.endswith(".py") else name.rpartition(":")
+    if name.endswith(".py"):
+        return Path(name), None
+    path, _, chosen = name.rpartition(":")
     return Path(path), chosen or None
 
 
@@ -76,13 +83,13 @@ def choose_specification(file: File, namespace: Mapping[str, object], chosen: st
         if chosen not in specs:
             raise file.wrong(f"expected a Specification in the variable {chosen}{similar(chosen, specs)}")
         return specs[chosen]
-    own = {name: spec for name, spec in specs.items() if Path(spec.origins[""][0]) == file.path}
-    distinct = {id(spec): name for name, spec in (own or specs).items()}
+    declared_here = {name: spec for name, spec in specs.items() if Path(spec.origins[""][0]) == file.path}
+    distinct = {id(spec): name for name, spec in (declared_here or specs).items()}
     if not distinct:
         raise file.wrong("expected a Specification in a variable of the file; found none", line=1)
     first, *others = distinct.values()
     if others:
-        line = specs[others[0]].origins[""][1] if own else 1
+        line = specs[others[0]].origins[""][1] if declared_here else 1
         names = ", ".join(distinct.values())
         raise file.wrong(f"expected one Specification, got {names}: choose one with {file.path.name}:{first}", line=line)
     return specs[first]

@@ -1,4 +1,8 @@
-"""A readable text of a specification: state, actions with guards and updates, properties."""
+"""Pretty-prints a specification for `kubeproof spec`, so that it can be reviewed without reading its Python source.
+
+The text lists the sorts (types), the state variables, the axioms, each action with its guards and updates, and the properties
+with their assumptions. The generated pages in docs/specifications use the same helpers.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +17,7 @@ from kubeproof.models.logic.theorems import Shape, Theorem, Tuples
 
 
 def described(spec: Specification) -> Iterator[str]:
-    """The lines of the text."""
+    """Yield the lines of the text."""
     yield f"{spec.name}: {spec.sentence}"
     if spec.release is not None:
         yield from ("", "As released")
@@ -42,11 +46,14 @@ def described(spec: Specification) -> Iterator[str]:
     yield from ("", "Initially")
     yield from (f"  {name}: {text(formula)}" for name, formula in spec.initially.items())
     for action in spec.actions.values():
-        yield from ("", f"Action {heading(action)}", *([f"  {action.says}"] if action.says else []))
+        yield from ("", f"Action {heading(action)}")
+        if action.says:
+            yield f"  {action.says}"
         yield from (f"  if {guard}: {text(formula)}" for guard, formula in action.guards.items())
         for symbol, (parameters, body) in action.updates.items():
             place = f"({', '.join(each.name for each in parameters)})" if parameters else ""
             yield f"  {symbol.name}{place} becomes {text(body)}"
+    # A property without a source is not published, and only serves the proofs of others.
     for title, promised in (("Properties", True), ("Auxiliary invariants", False)):
         yield from ("", title)
         for each in spec.properties.values():
@@ -132,29 +139,29 @@ def compare_with_release(release: Release) -> Iterator[tuple[str, tuple[str, ...
 
 
 def meaning(sort: Sort) -> str:
-    """The elements of the sort, in words."""
+    """Return what the elements of a sort are, in words."""
     return " ".join((sort.__doc__ or "").split())
 
 
-def _property(spec: Specification, each: Property) -> Iterator[str]:
-    yield f"  {each.name} ({each.kind}){': ' if each.sentence else ''}{each.sentence}"
-    if each.source:
-        yield f"    source: {each.source}; strength: {each.strength}"
-    yield from (f"    assumes: {assumption}" for assumption in each.assumes)
-    yield f"    {text(statement(spec, each))}"
+def _property(spec: Specification, property_: Property) -> Iterator[str]:
+    yield f"  {property_.name} ({property_.kind}){': ' if property_.sentence else ''}{property_.sentence}"
+    if property_.source:
+        yield f"    source: {property_.source}; strength: {property_.strength}"
+    yield from (f"    assumes: {assumption}" for assumption in property_.assumes)
+    yield f"    {text(statement(spec, property_))}"
 
 
-def statement(spec: Specification, each: Property) -> Expression:
-    """The body of the property. In a step property the symbols of the next state are primed."""
-    if each.kind is not Kind.STEP:
-        return each.holds()
-    assert not isinstance(each.body, Expression)
+def statement(spec: Specification, property_: Property) -> Expression:
+    """Return the formula of a property. In a property of steps, the symbols of the next state are primed."""
+    if property_.kind is not Kind.STEP:
+        return property_.holds()
+    assert not isinstance(property_.body, Expression)
     updates = {symbol: _next_state(symbol) for symbol in spec.symbols if not symbol.rigid}
-    return each.body(*each.variables, lambda expression: substitute(expression, {}, updates))
+    return property_.body(*property_.variables, lambda expression: substitute(expression, {}, updates))
 
 
 def _next_state(symbol: Symbol) -> Update:
-    """The primed symbol, applied to the same arguments."""
+    """Return the substitution of a symbol by its primed form, with the same arguments."""
     parameters = tuple(Variable(f"x{place}", sort) for place, sort in enumerate(symbol.sorts))
     if isinstance(symbol, Function):
         return Update(
@@ -169,14 +176,14 @@ def _declared(symbol: Symbol) -> str:
 
 
 def signature(symbol: Symbol) -> str:
-    """The symbol with the sorts of its arguments and of its value."""
+    """Return a symbol with the sorts of its arguments and of its value."""
     to = f": {name_of(symbol.result)}" if isinstance(symbol, Function) else ""
     sorts = f"({symbol.signature()})" if symbol.sorts else ""
     return f"{symbol.name}{sorts}{to}"
 
 
 def heading(action: Action) -> str:
-    """The action with its parameters and their sorts."""
+    """Return an action with its parameters and their sorts."""
     return f"{action.name}({_list_variables(action.parameters)})"
 
 

@@ -1,4 +1,9 @@
-"""Mutation tests as results: `verdict` is that on the mutated protocol, `expected` the one that it must have."""
+"""Mutation tests of specifications, for `kubeproof prove --mutants`.
+
+A proof says little if the properties also hold for a broken protocol. So each guard is removed in turn, and each declared
+mutant is applied, and some property must then fail. A guard that is declared redundant must break none. models/logic/teeth.py
+does the checking. In a result, `verdict` is about the mutated protocol, and `expected` is what it must be.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ _VERDICT = {Status.PROVED: Verdict.HOLDS, Status.REFUTED: Verdict.VIOLATED, Stat
 
 
 def judge_mutants(names: Sequence[str], how: How, limits: Limits) -> Iterator[Result]:
-    """A result for each mutant and each removed guard, in the order of the specification."""
+    """Yield a result for each mutant and each removed guard, in the order of the specification."""
     specs = Loaded()
     for name in names:
         try:
@@ -56,7 +61,7 @@ def save_hints(spec: Specification, findings: Iterable[Finding]) -> None:
 
 
 def result(spec: Specification, change: Change, finding: Finding | None, missing: str) -> Result:
-    """The result of a change; without a finding it is unknown, for the reason `missing`."""
+    """Return the result of a mutation. Without a finding it is `unknown`, for the reason `missing`."""
     mutant = spec.mutants.get(change.mutant)
     sentence = mutant.sentence if mutant else spec.redundant.get(change.mutant.removeprefix(WITHOUT), "")
     expected = Verdict.HOLDS if expected_to_hold(spec, change) else Verdict.VIOLATED

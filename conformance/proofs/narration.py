@@ -1,4 +1,9 @@
-"""Counterexamples to a user's properties: in sentences, as a table for the report, and as a Run."""
+"""Explains the counterexamples that `kubeproof prove FILE.py` finds, since a solver's model is unreadable.
+
+There are three kinds: a run from an initial state that violates an invariant; a lasso, which ends in a loop that never reaches
+a goal; and a counterexample to induction, one step from a state that may be unreachable. They become sentences for the
+terminal, a table of states for the HTML page, and a trace file for `kubeproof show`.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +54,9 @@ def narrate_induction(spec: Specification, found: Counterexample) -> list[str]:
     obligation = found.obligation
     run = to_run(found)
     lines = ["in this state, which may be unreachable:", *_describe_state(spec, run.initial), *_describe_steps(spec, run)]
-    own = obligation.variables[len(obligation.step.parameters) if obligation.step else 0 :]
+    # The variables of an obligation are the parameters of its action, followed by those of the property.
+    parameters = len(obligation.step.parameters) if obligation.step else 0
+    own = obligation.variables[parameters:]
     how = "is then violated" if run.steps else "does not hold"
     return [*lines, f"{obligation.target} {how}{_write_for({each: found.values[each] for each in own})}"]
 

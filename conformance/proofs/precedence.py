@@ -1,4 +1,8 @@
-"""Finds implications that Python reads otherwise than logic does: `a & b >> c` is `a & (b >> c)`."""
+"""A lint for users' specifications: finds implications whose precedence in Python differs from that in logic.
+
+Formulas use `>>` for "implies". A logician reads `a & b >> c` as `(a & b) >> c`, but Python evaluates `a & (b >> c)`, and
+another property would silently be proven. The built formula no longer has its parentheses, so the source is inspected.
+"""
 
 from __future__ import annotations
 

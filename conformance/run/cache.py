@@ -1,4 +1,8 @@
-"""The user's cache folder, for data that can be recomputed but takes time."""
+"""Locates the user's cache folder, for data that is slow to recompute: machine code, explored steps, unfinished results.
+
+The cache is optional. Containers in CI often have no home directory, and then get a path that cannot be written, so that
+callers need only one way to cope.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,7 @@ NOWHERE = Path(os.devnull)
 
 
 def cache_folder(*names: str) -> Path:
-    """A folder in kubeproof's cache: on Linux below ~/.cache/kubeproof, or below XDG_CACHE_HOME if that is set.
+    """Return a folder in kubeproof's cache: on Linux below ~/.cache/kubeproof, or below XDG_CACHE_HOME if that is set.
 
     It need not exist, and may not be writable.
     """

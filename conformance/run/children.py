@@ -68,7 +68,8 @@ def start_command(
         try:
             yield process
         finally:
-            if has_group and not (leaves_children and process.returncode is not None):
+            keeps_children = leaves_children and process.returncode is not None
+            if has_group and not keeps_children:
                 watchdog.send_signal(signal.SIGKILL)
             process.kill()
             watchdog.close()

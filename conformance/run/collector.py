@@ -1,4 +1,8 @@
-"""Python's garbage collector, which engines with many small objects do without."""
+"""Pauses or throttles Python's cyclic garbage collector while an engine runs.
+
+Searches and simulations allocate millions of small, long-lived objects with hardly any reference cycles. The collector would
+traverse them again and again, and free almost nothing. Reference counting still frees everything else.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Compiles functions, and caches their machine code between runs.
+"""Compiles the inner loops of the explorer and of the history checker with numba, and caches the machine code on disk.
 
-For each function, numba detects changes of the function's own file only, not of the files with the functions that it calls.
-The cache folder is therefore named by a digest of all sources that the machine code depends on.
+numba's own cache notices changes only in a function's own file, and not in the files of the functions that it calls. The cache
+folder is therefore named by a digest of all sources that the machine code depends on.
 
 Nothing here imports numba before a function is decorated: that takes longer than most commands run.
 """
@@ -28,9 +28,9 @@ IS_CHECKOUT = (Path(__file__).parents[2] / "tests").is_dir()
 
 
 class Compiler:
-    """Compiles the functions of a folder, which call only functions there and in `others`.
+    """A decorator factory like `numba.njit` for the functions of one folder, which call only functions there and in `others`.
 
-    The first time that a function of `module` is compiled, one line on stderr says so; `work` is what it says of it.
+    When a function of `module` is first compiled, a line on stderr explains the wait: "compiling `work`".
     """
 
     def __init__(self, sources: Path, *others: Path, module: str = "", work: str = "") -> None:
@@ -50,8 +50,9 @@ class Compiler:
             self._is_listening = True
             _listen(self)
 
-        def decorated(function: Callable[..., Any]) -> Any:
-            kept, config.CACHE_DIR = config.CACHE_DIR, str(self.folder or "")  # numba reads it when it decorates
+        def decorate(function: Callable[..., Any]) -> Any:
+            kept = config.CACHE_DIR
+            config.CACHE_DIR = str(self.folder or "")  # numba reads it when it decorates
             try:
                 dispatcher: Any = numba.njit(cache=self.folder is not None, nogil=True, **options)(function)
             finally:
@@ -62,7 +63,7 @@ class Compiler:
                 dispatcher._cache._cache_file._source_stamp = None
             return dispatcher
 
-        return decorated
+        return decorate
 
     def has_cached(self, module: str, function: str) -> bool:
         """Whether the cache has machine code for a function of a module."""
@@ -79,7 +80,11 @@ class Compiler:
         digest = sha256(repr((str(self.sources), processor, *versions)).encode())
         for path in (*sorted(self.sources.glob("*.py")), *self._others):
             digest.update(path.name.encode() + path.read_bytes())
-        return next((found for place in self.places() if _is_writable(found := place / digest.hexdigest()[:32])), None)
+        for place in self.places():
+            folder = place / digest.hexdigest()[:32]
+            if _is_writable(folder):
+                return folder
+        return None
 
     def places(self) -> list[Path]:
         """The possible places for machine code, the best one first.
@@ -102,16 +107,16 @@ class Compiler:
         print(f"kubeproof: compiling {self._work}, {how_often}", file=sys.stderr, flush=True)
 
 
-def _is_writable(found: Path) -> bool:
+def _is_writable(folder: Path) -> bool:
     """Create a folder, and remove the least recently used ones beside it. Returns whether it is writable."""
     try:
-        found.mkdir(parents=True, exist_ok=True)
-        tempfile.TemporaryFile(dir=found).close()
-        os.utime(found)
+        folder.mkdir(parents=True, exist_ok=True)
+        tempfile.TemporaryFile(dir=folder).close()
+        os.utime(folder)
     except OSError:
         return False
     with suppress(OSError):  # another process may remove them at the same time
-        for old in sorted(found.parent.iterdir(), key=lambda path: path.stat().st_mtime)[:-FOLDERS_MAX]:
+        for old in sorted(folder.parent.iterdir(), key=lambda path: path.stat().st_mtime)[:-FOLDERS_MAX]:
             shutil.rmtree(old, ignore_errors=True)
     return True
 

@@ -1,4 +1,8 @@
-"""The first difference between a recorded Run and the one that is made again."""
+"""Describes where a replay departs from the recorded trace.
+
+`kubeproof replay` generates the events of a trace again, and compares them one by one. Events are large nested objects, so the
+error names only the first field that differs, as in "line 7: state.term: expected 2, got 3".
+"""
 
 from __future__ import annotations
 
@@ -13,7 +17,7 @@ END = "the end of the Run"
 
 
 class Different(Exception):
-    """The first event that differs from the Run: its line, the field, and the expected and the seen value."""
+    """Raised for the first event that differs, with its line, the field, and the recorded and the replayed value."""
 
     def __init__(self, line: int, field: str, expected: object, seen: object) -> None:
         self.line = line

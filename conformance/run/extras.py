@@ -1,4 +1,8 @@
-"""The packages of the optional extras, and how to get them."""
+"""Lists the packages of kubeproof's optional extras.
+
+Features such as the HTML report need libraries that a plain installation lacks. A command that misses one tells the user what
+to install, instead of failing with an ImportError.
+"""
 
 from __future__ import annotations
 
@@ -11,8 +15,8 @@ EXTRAS = {
 
 
 def how_to_get(extra: str) -> str:
-    """The command that installs an extra where kubeproof is installed.
+    """Return the command that installs an extra.
 
-    It names the packages: a package index may have another project that is called kubeproof.
+    It names the packages, and not `kubeproof[extra]`, because a package index may have another project of that name.
     """
     return f"pip install {' '.join(EXTRAS[extra])}"

@@ -1,4 +1,9 @@
-"""Result files, whose old content stays in place until the new one is complete, and small files that are read whole."""
+"""Writes output files atomically, and reads small input files with a size limit.
+
+A command may be killed while it writes a trace or a report, and CI must not pick up half a file. So the content goes to a
+temporary file, which is renamed over the target when it is complete. On Linux that file has no name until then (O_TMPFILE), so
+that even SIGKILL leaves nothing behind. The rest of this module is fallbacks for file systems and mounts that cannot do this.
+"""
 
 from __future__ import annotations
 
@@ -19,32 +24,32 @@ OPEN_FILES = Path("/proc/self/fd")
 
 @contextmanager
 def replacing(path: str, option: str = "--out") -> Iterator[BinaryIO]:
-    """A file that replaces `path` when the block ends, and is removed if the block raises an exception.
+    """Open a file that replaces `path` when the block ends, and is discarded if the block raises an exception.
 
-    Missing folders are created. Pipes and devices such as /dev/stdout are written directly. Raises InvalidInput, which names the
-    option, if `path` is not writable.
+    Missing folders are created. Pipes and devices such as /dev/stdout are written directly. Raises InvalidInput, which names
+    the option, if `path` is not writable.
     """
     with _reported(path, option):
         target = Path(path).resolve()  # a symbolic link stays one
         is_device = Path(path).exists() and not Path(path).is_file()
-        file, new = _device(path) if is_device else _new_file(target)
+        file, temporary = _device(path) if is_device else _new_file(target)
     try:
         with file:
             yield file
-            if new is None and not is_device:
+            if temporary is None and not is_device:
                 file.flush()
                 with _reported(path, option):
-                    new = _named(file, target)
-        if new is not None:
+                    temporary = _named(file, target)
+        if temporary is not None:
             with _reported(path, option):
-                _put(new, target)
+                _put(temporary, target)
     finally:
-        if new is not None:
-            new.unlink(missing_ok=True)
+        if temporary is not None:
+            temporary.unlink(missing_ok=True)
 
 
 def read_small(path: str | Path, bytes_max: int) -> bytes:
-    """The content of a file such as a configuration. Raises OSError, and InvalidInput if it is larger."""
+    """Return the content of a file such as a configuration. Raises OSError, and InvalidInput if it is larger."""
     with open(path, "rb") as file:
         content = file.read(bytes_max + 1)
     if len(content) > bytes_max:
@@ -65,10 +70,10 @@ def _device(path: str) -> tuple[BinaryIO, None]:
 
 
 def _new_file(target: Path) -> tuple[BinaryIO, Path | None]:
-    """A file for the new content, and its name.
+    """Return a file for the new content, and its path, which is None for an unnamed file.
 
-    It has none (None) until it is complete, so that nothing remains if the program is killed. Where a file system cannot do that,
-    the file is beside the target; elsewhere if only the target is writable, such as a file that is mounted into a container.
+    A named file is in the target's folder. It is elsewhere if only the target is writable, as when that is mounted into a
+    container.
     """
     exists = target.exists()
     if exists:
@@ -88,7 +93,7 @@ def _new_file(target: Path) -> tuple[BinaryIO, Path | None]:
 
 
 def _named(file: BinaryIO, target: Path) -> Path:
-    """Give a file without a name one beside the target."""
+    """Give an unnamed file a temporary name in the target's folder."""
     name = f".{target.name}.{token_hex(4)}"
     folder = os.open(target.parent, os.O_RDONLY)
     try:
@@ -114,6 +119,7 @@ def _copied(file: BinaryIO, target: Path) -> Path:
 
 
 def _put(new: Path, target: Path) -> None:
+    """Replace the target and keep its permissions. If it cannot be renamed over, as a mount point, overwrite it."""
     new.chmod(stat.S_IMODE(target.stat().st_mode) if target.exists() else 0o666 & ~_umask())
     try:
         new.replace(target)
@@ -122,7 +128,7 @@ def _put(new: Path, target: Path) -> None:
 
 
 def _umask() -> int:
-    """The mask of permissions, which can only be read by setting it."""
+    """Return the mask of permissions, which can only be read by setting it."""
     mask = os.umask(0)
     os.umask(mask)
     return mask

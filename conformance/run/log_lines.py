@@ -1,4 +1,8 @@
-"""Extracts a program's own lines from the logs of terminals, CI systems and container runtimes.
+"""Extracts the JSON events of a trace from the logs of terminals, CI systems and container runtimes.
+
+A process that prints its trace rarely leaves a clean file. Lines get colours and prefixes, are mixed with other text, are split
+by the runtime (CRI), or are quoted in a field of another object (Docker, journald). This module undoes that, so that `kubeproof
+check` can read such a log as it is.
 
 Lines keep their numbers: text without an object becomes an empty line. An incomplete object is left as it is, so that its
 reader rejects it: without the damaged event, the others would describe another run.
@@ -23,7 +27,7 @@ Unwrap = Callable[[Iterator[bytes]], Iterator[bytes]]
 
 
 def views(line: bytes) -> Iterator[tuple[bytes, Unwrap]]:
-    """The possible contents of a log line, each with the function that reads all lines in the same way."""
+    """Yield each way to read an event from a log line, with the function that reads all lines in that way."""
     if b"{" not in line:
         return
     line = _COLOUR.sub(b"", line)
@@ -31,7 +35,9 @@ def views(line: bytes) -> Iterator[tuple[bytes, Unwrap]]:
         yield _object_in(piece.text), partial(_joined, _cri_piece)
     yield _object_in(line), _own_lines
     record = _decoded(line)
-    for field in _FIELDS if isinstance(record, dict) else ():
+    if not isinstance(record, dict):
+        return
+    for field in _FIELDS:
         if isinstance(text := record.get(field), str) and "{" in text:
             read = partial(_json_piece, field, "\n" if text.endswith("\n") else "")
             yield _object_in(text.encode()), partial(_joined, read)
@@ -71,7 +77,7 @@ def _cleaned(block: bytes) -> bytes:
 
 
 def _object_in(line: bytes) -> bytes:
-    """The line from the beginning of its object on; empty if it is only text, whole if it has an incomplete object."""
+    """Return the line from the start of its object on: empty if it is only text, and whole if it has an incomplete object."""
     if b"\0" in line:  # written by a machine that crashed
         return line
     begin = _BEGIN.search(line)
@@ -91,9 +97,10 @@ def _depth(line: bytes) -> int:
 
 
 def _last_lines(block: bytes) -> Iterator[bytes]:
-    """The end of a file whose last line has no line end. If that line is a truncated event, it is omitted.
+    """Yield the end of a file whose last line has no newline.
 
-    This happens if the writer was killed. Raises Incomplete after the other lines.
+    If that line is a truncated event, as when the writer was killed, it is omitted, and Incomplete is raised after the other
+    lines.
     """
     whole, end, last = block.rpartition(b"\n")
     is_cut = last.rstrip().endswith(b"{") or ((own := _object_in(_COLOUR.sub(b"", last))) != b"" and _decoded(own) is None)
@@ -106,7 +113,7 @@ def _last_lines(block: bytes) -> Iterator[bytes]:
 
 
 def leading_object(line: bytes) -> tuple[dict[str, object] | None, bytes]:
-    """The JSON object with which a line begins, and its text. A logger may write more behind it."""
+    """Return the JSON object with which a line starts, and its text. A logger may write more after it."""
     try:
         text = line.decode()
         record, end = JSONDecoder().raw_decode(text)
@@ -116,7 +123,7 @@ def leading_object(line: bytes) -> tuple[dict[str, object] | None, bytes]:
 
 
 def _decoded(line: bytes) -> Any:
-    """The JSON value; None if the line is not valid JSON."""
+    """Return the JSON value, or None if the line is not valid JSON."""
     try:
         return json.decode(line)
     except (ValueError, RecursionError):
@@ -140,29 +147,29 @@ def _joined(read: Callable[[bytes], _Piece | None], blocks: Iterator[bytes]) -> 
 
 
 def _joined_pieces(read: Callable[[bytes], _Piece | None], blocks: Iterator[bytes]) -> Iterator[bytes]:
-    begun: dict[Hashable, bytes] = {}
+    unfinished: dict[Hashable, bytes] = {}
     for block in blocks:
         lines = block.split(b"\n")
         for at, line in enumerate(lines):
             piece = read(line)
             if piece is None:
                 continue
-            text = begun.pop(piece.stream, b"") + piece.text
+            text = unfinished.pop(piece.stream, b"") + piece.text
             if piece.ends or len(text) > MAX_LINE_BYTES:
                 lines[at] = text
             else:
                 lines[at] = b""
-                begun[piece.stream] = text
+                unfinished[piece.stream] = text
         yield b"\n".join(lines)
-    if begun:
-        yield b" ".join(begun.values())
+    if unfinished:
+        yield b" ".join(unfinished.values())
 
 
 _CRI = re.compile(rb"\d{4}-\S+ (stdout|stderr) ([FP])\S* (.*)", re.DOTALL)
 
 
 def _cri_piece(line: bytes) -> _Piece | None:
-    """A line of a file in /var/log/pods: time, stream, F(ull) or P(artial), text."""
+    """Parse a line of a file in /var/log/pods: time, stream, F(ull) or P(artial), text."""
     found = _CRI.fullmatch(line)
     return None if found is None else _Piece(found[1], found[3], found[2] == b"F")
 
@@ -172,7 +179,7 @@ _FIELDS = ("log", "MESSAGE", "Output", "message", "textPayload", "line", "msg", 
 
 
 def _json_piece(field: str, line_end: str, line: bytes) -> _Piece | None:
-    """The text in a field of a JSON object. If this log keeps line ends in the field, text without one is part of a line."""
+    """Return the text in a field of a JSON object. If this log keeps newlines there, text without one is part of a line."""
     record = _decoded(line)
     if not isinstance(record, dict):
         return None

@@ -1,4 +1,8 @@
-"""Messages about unknown names: what is expected, and which known names are close."""
+"""Words the error for a misspelt name, such as a fault, a property or a key of a configuration.
+
+All commands share it, so that each says what is allowed and suggests close matches: "expected one of crash, pause, got 'crsh',
+did you mean crash?"
+"""
 
 from __future__ import annotations
 
@@ -23,24 +27,25 @@ def require_known(where: str, names: Iterable[str], known: Collection[str]) -> N
     for name in names:
         if name not in known:
             error = UnknownName(where, None, unknown_value(name, known))
-            error.name, error.known = name, [*known]
+            error.name = name
+            error.known = [*known]
             raise error
 
 
 def unknown_key(key: str, known: Iterable[str]) -> str:
-    """The problem with a key that is not among the known ones."""
+    """Return the message for an unknown key. The caller names the key itself."""
     known = list(known)
     return f"{_expected(key, known)}{similar(key, known)}"
 
 
 def unknown_value(value: str, known: Iterable[str]) -> str:
-    """The problem with a name that is not among the known ones."""
+    """Return the message for a value that is not among the known names."""
     known = list(known)
     return f"{_expected(value, known)}, got {value!r}{similar(value, known)}"
 
 
 def similar(name: str, known: Iterable[str]) -> str:
-    """The closest of the known names, as the end of a sentence; nothing if none is close."""
+    """Return ", did you mean ...?" with the closest known names, or "" if none is close."""
     close = get_close_matches(name, known, n=3)
     return f", did you mean {' or '.join(close)}?" if close else ""
 

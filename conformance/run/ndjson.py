@@ -1,6 +1,10 @@
-"""Newline-delimited JSON, read in blocks and decoded a block at a time.
+"""Streams input files, and decodes newline-delimited JSON quickly but with exact error messages.
 
-The decoder takes many lines in one call. Only a block that it rejects is decoded line by line, to report the invalid line.
+Traces can have gigabytes, be compressed or in UTF-16, or come from a pipe that never ends. The first half of this module turns
+all of that into UTF-8 blocks of whole lines, in bounded memory and within the time limit.
+
+The second half decodes a whole block in one call, for speed. Only a block that fails is decoded again line by line, to report
+the line, the field and what was expected.
 """
 
 from __future__ import annotations
@@ -52,7 +56,7 @@ Decoded = TypeVar("Decoded")
 
 
 def read_blocks(path: str, limits: Limits | None = None) -> Iterator[bytes]:
-    """The file's text in UTF-8, in blocks that end with a line. `-` is standard input.
+    """Yield the file's text in UTF-8, in blocks of whole lines. `-` is standard input.
 
     Compressed files and other encodings are recognised by content. Raises InvalidInput if the file cannot be read or is
     damaged, and LimitReached, even while it waits for data from a pipe.
@@ -62,7 +66,7 @@ def read_blocks(path: str, limits: Limits | None = None) -> Iterator[bytes]:
 
 
 def read_text(path: str, limits: Limits | None = None) -> bytes:
-    """The whole text of a file, read as by `read_blocks`, for formats whose values have many lines."""
+    """Return the whole text of a file, read as by `read_blocks`, for formats whose values span lines."""
     too_large = InvalidInput(path, None, f"expected at most {MAX_TEXT_BYTES} bytes of text")
     if path != "-" and os.path.isfile(path) and os.path.getsize(path) > MAX_TEXT_BYTES:
         raise too_large
@@ -75,7 +79,7 @@ def read_text(path: str, limits: Limits | None = None) -> bytes:
 
 
 def text_blocks(path: str, limits: Limits) -> Iterator[bytes]:
-    """The text as of `read_blocks`, in blocks of any length."""
+    """Yield the text as `read_blocks` does, but in chunks that may end within a line."""
     try:
         with _open(path) as file:
             yield from _in_utf8(unpacked(_Source(file, path, limits), BLOCK_BYTES))
@@ -111,7 +115,7 @@ class _Source:
         self._poll.register(file, select.POLLIN)
 
     def peek(self, size: int) -> bytes:
-        """The next bytes, which are not consumed. Pipes cannot seek back."""
+        """Return the next bytes without consuming them. They are buffered, since a pipe cannot seek back."""
         while len(self._ahead) < size and (more := self._take(BLOCK_BYTES)):
             self._ahead += more
         return self._ahead
@@ -138,7 +142,7 @@ class _Source:
 
 
 def _in_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
-    """The text in UTF-8, without its byte order mark."""
+    """Yield the text in UTF-8, without its byte order mark."""
     first = next(blocks, b"")
     while len(first) < 4 and (more := next(blocks, b"")):
         first += more
@@ -155,22 +159,24 @@ def _in_utf8(blocks: Iterator[bytes]) -> Iterator[bytes]:
 
 
 def depth_of(value: object) -> int:
-    """The number of objects and arrays that are inside each other in a decoded value."""
+    """Return how deeply objects and arrays are nested in a decoded value."""
     deepest = 0
     level = [value]
     while containers := [each for each in level if isinstance(each, dict | list)]:
         deepest += 1
-        level = [inner for outer in containers for inner in (outer.values() if isinstance(outer, dict) else outer)]
+        level = []
+        for container in containers:
+            level.extend(container.values() if isinstance(container, dict) else container)
     return deepest
 
 
 def line_ends(text: bytes) -> int:
-    """The number of line ends. `replace` finds them several times as fast as `count`."""
+    """Return the number of newlines. `replace` finds them several times as fast as `count`."""
     return len(text) - len(text.replace(b"\n", b""))
 
 
 def whole_lines(blocks: Iterator[bytes], path: str, limits: Limits) -> Iterator[bytes]:
-    """The same text in blocks that end with a line."""
+    """Yield the same text in blocks of whole lines. Raises InvalidInput for an overlong line."""
     line = 1
     rest = bytearray()
     for block in blocks:
@@ -190,7 +196,7 @@ def whole_lines(blocks: Iterator[bytes], path: str, limits: Limits) -> Iterator[
 
 
 def first_line(blocks: Iterator[bytes]) -> tuple[int, bytes, Iterator[bytes]]:
-    """The number of the first line that is not blank, that line, and the blocks after it."""
+    """Return the number of the first line that is not blank, that line, and the blocks after it."""
     number = 1
     for block in blocks:
         text = block.lstrip()
@@ -217,12 +223,15 @@ class LineDecoder(Generic[Decoded]):
         self._decoder: msgspec.json.Decoder[Decoded] = msgspec.json.Decoder(type_)
 
     def decode(self, block: bytes) -> Iterator[tuple[int, list[Decoded | None]]]:
-        """The number of a line, and the objects from that line on, one per line; None for a blank line.
+        """Yield the number of the block's first line, with an object for each line, or None for a blank one.
 
-        Objects before an invalid line are returned before InvalidInput is raised, wherever a block begins.
+        The objects before an invalid line are yielded before InvalidInput is raised, so the verdict does not depend on where
+        blocks start.
         """
         first = self.line
-        count = line_ends(block) + (not block.endswith(b"\n"))
+        count = line_ends(block)
+        if not block.endswith(b"\n"):
+            count += 1
         self.line += count
         decoded = self._decode_whole(block, count)
         if decoded is None:
@@ -266,7 +275,7 @@ class LineDecoder(Generic[Decoded]):
 
 
 def explained(text: str, type_: Any) -> str:
-    """msgspec's "Expected `int` - at `$.state.term`" as "state.term: expected `int`", with the values that msgspec omits."""
+    """Reword msgspec's "Expected `int` - at `$.state.term`" as "state.term: expected `int`", and add the allowed values."""
     problem, _, path = text.partition(" - at `")
     field = path[:-1].removeprefix("$").removeprefix(".")
     problem = problem[:1].lower() + problem[1:]
@@ -287,7 +296,7 @@ def _expectation(type_: inspect.Type, field: str) -> str:
 
 
 def _inside(type_: inspect.Type, name: str) -> Iterable[inspect.Type]:
-    """The possible types of a field, or of an item of an array. A tag is treated as a literal."""
+    """Yield the possible types of a field, or of an item of an array. A tag is treated as a literal."""
     if isinstance(type_, inspect.UnionType):
         for each in type_.types:
             yield from _inside(each, name)

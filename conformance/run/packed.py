@@ -1,4 +1,9 @@
-"""Compressed files, recognised by their first bytes."""
+"""Decompresses input files as a stream: gzip, xz, zstd, bzip2, and zip archives with one file.
+
+Logs and CI artifacts usually arrive compressed, and may come through a pipe, so the format is recognised by its magic bytes and
+not by a file name. Truncated data is an error, so that part of a trace is not checked as if it were all. ndjson.py reads every
+input through this module.
+"""
 
 from __future__ import annotations
 
@@ -25,13 +30,13 @@ class Source(Protocol):
     """A file that need not be seekable."""
 
     def peek(self, size: int, /) -> bytes:
-        """The next bytes, which are not consumed: at least `size`, unless the file ends before."""
+        """Return the next bytes without consuming them: at least `size`, unless the file ends before."""
 
     def read(self, size: int, /) -> bytes: ...
 
 
 def unpacked(source: Source, size: int) -> Iterator[bytes]:
-    """The decompressed contents of a file, in blocks of about this size. Raises Damaged."""
+    """Return the contents of a file, decompressed if necessary, in blocks of about this size. Raises Damaged."""
     first = source.peek(_LONGEST_MAGIC)
     for packing in _PACKINGS:
         if first.startswith(packing.magic):
@@ -46,6 +51,7 @@ class _Packing(NamedTuple):
 
 
 def _whole(packing: _Packing, source: Source, size: int) -> Iterator[bytes]:
+    """Yield the contents, and translate each library's errors for bad data into Damaged."""
     try:
         yield from packing.contents(cast(BinaryIO, source), size)
     except (EOFError, zlib.error, lzma.LZMAError, zipfile.BadZipFile) as error:
@@ -88,7 +94,10 @@ def _zstd(file: BinaryIO, size: int) -> Iterator[bytes]:
                     block += frame.decompress(piece)
                 except zstd_error as error:
                     raise Damaged(f"expected whole zstd data: {error}") from error
-                piece, frame = (frame.unused_data, None) if frame.eof else (b"", frame)
+                if not frame.eof:
+                    break
+                piece = frame.unused_data  # the start of the next frame
+                frame = None
             if len(block) >= size:
                 yield bytes(block)
                 block.clear()
@@ -98,7 +107,7 @@ def _zstd(file: BinaryIO, size: int) -> Iterator[bytes]:
 
 
 def _zstd_library() -> tuple[Callable[[], Any], type[Exception]]:
-    """What makes the decompressor of a frame, and its error. The standard library has zstd since Python 3.14."""
+    """Return the factory of a frame's decompressor, and its error type. The standard library has zstd since Python 3.14."""
     if sys.version_info >= (3, 14):
         from compression import zstd
 
@@ -109,7 +118,7 @@ def _zstd_library() -> tuple[Callable[[], Any], type[Exception]]:
 
 
 def _zip(file: BinaryIO, size: int) -> Iterator[bytes]:
-    """The only file of an archive, which may be compressed again. The copy is needed as the list of files is at the end."""
+    """Yield the only file of an archive, which may be compressed again. The list of files is at the end, so we need a copy."""
     with tempfile.TemporaryFile() as copy:
         copyfileobj(file, copy)
         with zipfile.ZipFile(copy) as archive:

@@ -1,4 +1,7 @@
-"""The operating systems on which kubeproof runs. This module imports nothing that another one lacks."""
+"""Detects an operating system on which kubeproof cannot run, so that users get advice instead of an ImportError.
+
+The entry points call this before they import anything that needs POSIX. So this module itself must be importable everywhere.
+"""
 
 from __future__ import annotations
 

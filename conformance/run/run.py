@@ -1,7 +1,8 @@
-"""Reads and writes Runs, kubeproof's format for traces (docs/run-format.md). Both directions stream.
+"""Reads and writes Runs, kubeproof's file format for traces (docs/run-format.md). Both directions stream.
 
-A Run has a header line, and one line per event. The envelope is the same for every system; each system defines the types of its
-own actions, arguments, messages and states on top of it (raft_events.py).
+Simulators, explorers and recorders all write this format, so that one `check`, `replay` and `report` serves them all. A Run is
+JSON Lines: a header, and then one line per event. The envelope is the same for every system; each system defines the types of
+its own actions, arguments, messages and states on top of it, as raft_events.py does.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""What simulations have in common: their plan, on which each byte of the Run depends, and what becomes of the outcome."""
+"""The driver that the simulations of Raft, etcd and a whole cluster share, for `kubeproof simulate`.
+
+A simulation is deterministic: its plan, which is the seed and the options, fixes every byte of its trace. So no trace has to be
+written while all is well. After a violation, the same plan is run again to write one. The plan is stored in the trace's header,
+from which `kubeproof replay` reads it.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +28,7 @@ Plan = TypeVar("Plan", bound=NamedTuple)
 
 
 class Outcome(NamedTuple):
-    """The result of a simulation."""
+    """What one run of a simulation has found, before it is known where its trace is stored."""
 
     verdict: Verdict
     property: str | None
@@ -60,7 +65,7 @@ def simulated(
 
 
 def read_plan(kind: type[Plan], options: Mapping[str, Any]) -> Plan:
-    """The parameters in the header of a Run, with right types. Raises InvalidInput."""
+    """Return the plan in the header of a Run, with its types validated. Raises InvalidInput."""
     try:
         return msgspec.convert([options.get(name, default) for name, default in kind._field_defaults.items()], kind)
     except msgspec.ValidationError as error:

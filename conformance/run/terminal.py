@@ -43,10 +43,12 @@ class _Escaping:
 
     def write(self, text: str) -> int:
         parts = self._trusted.split(text)
+        # The pattern has a group, so the trusted texts are at the odd positions.
         parts[::2] = [_CONTROLS.sub(_escape_last, part) for part in parts[::2]]
         joined = _COMMANDS.sub(_escape_last, self._line_end + "".join(parts))
         self.unescaped.write(joined[len(self._line_end) :])
         line = joined.rpartition("\n")[2].lstrip()
+        # The dot keeps the tail of a long line from being taken for the start of one.
         self._line_end = line if len(line) <= _CONTEXT_MAX else f".{line[-_CONTEXT_MAX:]}"
         return len(text)
 
