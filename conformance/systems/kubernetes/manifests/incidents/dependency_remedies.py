@@ -1,4 +1,9 @@
-"""Remedies for violations in which one workload waits for another: through a webhook, or through its readiness."""
+"""Candidate fixes for violations in which one workload waits for another, through a webhook or through its readiness.
+
+For example, a webhook that blocks the creation of its own pods can exempt their namespace, and a StatefulSet whose pods need a
+quorum can start them in parallel. As in `remedies`, each candidate is only a guess. `suggestions` explores it before `kubeproof
+manifests` recommends it.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,7 @@ Objects = Mapping[Ref, Json]
 def dependency_remedies(counterexample: Counterexample, objects: Objects) -> Iterator[Remedy]:
     """Yield changes that let a workload proceed without the pods that it waits for, or that keep those pods."""
     rejections = [found for write in counterexample.blocked if (found := _WEBHOOK.search(write.detail))]
-    for name, kind, configuration in dict.fromkeys([each.groups() for each in rejections]):
+    for name, kind, configuration in dict.fromkeys([rejection.groups() for rejection in rejections]):
         if (ref := Ref(kind, "", configuration)) in objects:
             yield from _for_webhook(counterexample, objects, ref, name)
     for ref in counterexample.violation.workloads:
@@ -31,18 +36,18 @@ def dependency_remedies(counterexample: Counterexample, objects: Objects) -> Ite
 
 def _for_webhook(counterexample: Counterexample, objects: Objects, ref: Ref, name: str) -> Iterator[Remedy]:
     webhooks = objects[ref]["webhooks"]
-    webhook = next(each for each in webhooks if each["name"] == name)
+    webhook = next(other for other in webhooks if other["name"] == name)
     service = Ref("Service", webhook["clientConfig"]["service"]["namespace"], webhook["clientConfig"]["service"]["name"])
 
     def change(**fields: object) -> dict[Ref, Json]:
-        return {ref: objects[ref] | {"webhooks": [each | fields if each is webhook else each for each in webhooks]}}
+        return {ref: objects[ref] | {"webhooks": [other | fields if other is webhook else other for other in webhooks]}}
 
     backends = _find_backends(counterexample, objects, service)
     if any(write.target in backends for write in counterexample.blocked):
         selector = _exclude(webhook.get("namespaceSelector"), "kubernetes.io/metadata.name", service.namespace)
         has_neighbours = any(
-            each.namespace == service.namespace and each not in backends and "template" in value.get("spec", {})
-            for each, value in objects.items()
+            other.namespace == service.namespace and other not in backends and "template" in value.get("spec", {})
+            for other, value in objects.items()
         )
         drawback = "the other workloads of that namespace are exempt, too" if has_neighbours else ""
         what = f"exempt the namespace {service.namespace} from the webhook {name}"
@@ -90,12 +95,12 @@ def _for_leader(counterexample: Counterexample, ref: Ref, value: Json) -> Iterat
             changed = merged(value, {"spec": {"updateStrategy": {"type": "OnDelete", "rollingUpdate": None}}})
             what = f"use the update strategy OnDelete in {named(ref)}"
             yield Remedy(what, {ref: changed}, "you then delete its pods to update them, the leader last")
-    for budget in dict.fromkeys([each for write in counterexample.blocked for each in write.budgets]):
+    for budget in dict.fromkeys([blocking for write in counterexample.blocked for blocking in write.budgets]):
         yield Remedy(f"delete {named(budget)}, which can never let the only ready pod go", {budget: None})
 
 
 def _for_backends(counterexample: Counterexample, objects: Objects, service: Ref) -> Iterator[Remedy]:
-    """Yield the remedies that an outage of a Service would have."""
+    """Yield the remedies that would keep a needed Service available, as if its outage were the violation."""
     backends = _find_backends(counterexample, objects, service)
     violation = replace(counterexample.violation, property="available", subject=service, workloads=backends)
     if backends:

@@ -1,6 +1,10 @@
-"""Which violations the deployed version has, too: the same property fails for the same object in the same event.
+"""Finds out which violations of a new release the deployed one already has, for `--from` and `--only-new`.
 
-Only a counterexample of that version excuses a violation, so one whose search did not finish excuses nothing.
+A pull request should not fail for problems that it did not introduce. A violation is *inherited* if the same property fails for
+the same object in the same event in the deployed version. Two shortcuts avoid most of the work: the change is evidently the
+cause, or nothing that the search has read has changed. For the remaining violations, the deployed version is explored.
+
+Only a counterexample excuses a violation, so a search of the deployed version that does not finish excuses nothing.
 """
 
 from __future__ import annotations
@@ -26,14 +30,12 @@ from kubeproof.conformance.workers.executor import Executor
 REASON = "the deployed version has it, too"
 OF_GROUPS = (
     *KINDS,
-    *(
-        "ControllerRevision",
-        "Service",
-        "PodDisruptionBudget",
-        "HorizontalPodAutoscaler",
-        "PersistentVolumeClaim",
-        "ServiceAccount",
-    ),
+    "ControllerRevision",
+    "Service",
+    "PodDisruptionBudget",
+    "HorizontalPodAutoscaler",
+    "PersistentVolumeClaim",
+    "ServiceAccount",
 )
 """The kinds whose objects matter only to the groups that have or name them."""
 
@@ -48,20 +50,20 @@ def find_inherited(
     comparison = _Comparison(problem, replace(problem, objects=problem.old, old=None, change=former_change))
     with suppress(LimitReached):
         doubtful = []
-        for each in counterexamples:
+        for counterexample in counterexamples:
             limits.check()
-            if comparison.is_caused_by_change(each):
+            if comparison.is_caused_by_change(counterexample):
                 continue
-            if comparison.is_unchanged(each):
-                inherited.add(each.identity)
+            if comparison.is_unchanged(counterexample):
+                inherited.add(counterexample.identity)
             else:
-                doubtful.append(each)
+                doubtful.append(counterexample)
         inherited |= comparison.search_deployed(doubtful, limits, executor)
     return inherited
 
 
 class _Comparison:
-    """The two versions of a change."""
+    """Compares the cluster before a change, during its rollout, and after it."""
 
     def __init__(self, problem: Problem, deployed: Problem) -> None:
         self._problem = problem
@@ -86,9 +88,13 @@ class _Comparison:
         if applies_change(counterexample.event) and violation.subject in (*inventory.reroutings, *inventory.former_selectors):
             return True
         missing = self._problem.change.missing
-        for workload in [each for each in inventory.workloads if each.ref in violation.workloads and missing]:
-            claims = [ref_of(inventory.storage.claims[each].object) for each in claims_of(inventory, workload)]
-            if any(each.reference.target in claims for each in missing):
+        if not missing:
+            return False
+        for workload in inventory.workloads:
+            if workload.ref not in violation.workloads:
+                continue
+            claims = [ref_of(inventory.storage.claims[number].object) for number in claims_of(inventory, workload)]
+            if any(removed.reference.target in claims for removed in missing):
                 return True
             if any(find_obstacles(missing, workload.ref.namespace, dict(inventory.samples[workload][-1].spec))):
                 return True
@@ -103,33 +109,33 @@ class _Comparison:
     def search_deployed(self, doubtful: Sequence[Counterexample], limits: Limits, executor: Executor | None) -> set[Identity]:
         """Return the violations of the deployed groups that these counterexamples concern."""
         workloads = self._during.inventory.workloads
-        deployed = {each.ref for each in workloads if each.installed}
-        removed = {each.ref for each in workloads if not each.updated}  # One of them may have been renamed.
+        deployed = {workload.ref for workload in workloads if workload.installed}
+        removed = {workload.ref for workload in workloads if not workload.updated}  # One of them may have been renamed.
         events: dict[frozenset[Ref], list[str]] = {}
-        for event in dict.fromkeys([each.event for each in doubtful]):
-            members = {ref for each in doubtful if each.event == event for ref in each.group}
+        for event in dict.fromkeys([example.event for example in doubtful]):
+            members = {ref for example in doubtful if example.event == event for ref in example.group}
             if only := members & deployed | removed:
                 events.setdefault(frozenset(only), []).append(event)
         found: set[Identity] = set()
-        for refs, some in events.items():
-            for outcome in explore(self._deployed, some, limits, executor=executor, only=refs).outcomes:
-                found.update([each.identity for each in outcome.counterexamples])
-        return found & {each.identity for each in doubtful}
+        for refs, names in events.items():
+            for outcome in explore(self._deployed, names, limits, executor=executor, only=refs).outcomes:
+                found.update([example.identity for example in outcome.counterexamples])
+        return found & {example.identity for example in doubtful}
 
 
 def _describe_search(cluster: Cluster, counterexample: Counterexample) -> object:
     """Return all that the search for a counterexample has read of a version."""
     inventory = cluster.inventory
     stages = parse_event(counterexample.event)
-    groups = [group for group in cluster.relations.groups(stages) if any(each.ref in counterexample.group for each in group)]
-    workloads = [each for group in groups for each in group]
+    groups = [group for group in cluster.relations.groups(stages) if any(member.ref in counterexample.group for member in group)]
+    workloads = [workload for group in groups for workload in group]
     group = cluster.relations.group(workloads, stages)
-    claims = [inventory.storage.claims[number].object for each in workloads for number in claims_of(inventory, each)]
-    refs = {*[each.ref for each in workloads], *map(ref_of, (*group.services, *group.budgets, *claims))}
-    own = {ref_of(each): each.get("spec") for each in inventory.objects if ref_of(each) in refs}
-    scaling = {each.ref: (each.limits, each.reset, len(each.pods)) for each in workloads}
-    annotations = {each.ref: _get_own_annotations(each.versions[0]) for each in workloads}
-    environment = _select_environment(inventory.objects, {each.ref.namespace for each in workloads})
+    claims = [inventory.storage.claims[number].object for workload in workloads for number in claims_of(inventory, workload)]
+    refs = {*[workload.ref for workload in workloads], *map(ref_of, (*group.services, *group.budgets, *claims))}
+    own = {ref_of(value): value.get("spec") for value in inventory.objects if ref_of(value) in refs}
+    scaling = {workload.ref: (workload.limits, workload.reset, len(workload.pods)) for workload in workloads}
+    annotations = {workload.ref: _get_own_annotations(workload.versions[0]) for workload in workloads}
+    environment = _select_environment(inventory.objects, {workload.ref.namespace for workload in workloads})
     return own, scaling, annotations, group.limited, group.shared, environment
 
 
@@ -140,8 +146,8 @@ def _get_own_annotations(value: Json) -> Json:
 def _select_environment(objects: Iterable[Json], namespaces: Collection[str]) -> dict[Ref, Json]:
     """Return the objects that may matter to any pod of some namespaces, without the labels that charts change in each release."""
     selected = {}
-    for each in objects:
-        ref = ref_of(each)
+    for value in objects:
+        ref = ref_of(value)
         if ref.kind not in OF_GROUPS and ref.namespace in ("", *namespaces):
-            selected[ref] = each if not ref.namespace else {name: part for name, part in each.items() if name != "metadata"}
+            selected[ref] = value if not ref.namespace else {name: part for name, part in value.items() if name != "metadata"}
     return selected

@@ -1,4 +1,8 @@
-"""The remedy for a budget that also selects the pods of a Job, a CronJob or a hook."""
+"""The candidate fix for a PodDisruptionBudget that accidentally selects the pods of a Job, a CronJob or a hook.
+
+Such pods either block all evictions, or count as healthy and so allow too many (see `cluster/jobs.py`). The fix adds to the
+budget's selector that the job-name label must not exist. `suggestions` explores it before `kubeproof manifests` recommends it.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,7 @@ from kubeproof.impl.apiserver.patches.merge import merged
 
 def job_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Iterator[Remedy]:
     """Yield a narrower selector for each budget that has blocked an eviction, or has let one pass, because of a Job."""
-    blocking = {each for write in counterexample.blocked for each in write.budgets}
+    blocking = {budget for write in counterexample.blocked for budget in write.budgets}
     has_evicted = any(write.verb == "evict" for step in counterexample.steps for write in step.writes)
     is_outage = has_evicted and counterexample.violation.property in ("available", "budget_kept")
     for ref in counterexample.group:

@@ -1,4 +1,9 @@
-"""A counterexample as an incident report: where the pods are at first, a sentence for each step, and what is stuck at the end."""
+"""Describes a counterexample of `kubeproof manifests` in English, like an incident report.
+
+`incident` says where the pods are at first, gives a numbered sentence for each step, such as "kubectl drain evicts pod web-1
+from node-2", and ends with what is stuck and why. The steps of the installation are omitted unless the violation happens in
+them. Each step also carries the nodes and pods that it has changed, so that reports can draw the cluster.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +67,7 @@ def incident(counterexample: Counterexample, places: Sequence[Place]) -> Manifes
 
 
 def named(ref: Ref) -> str:
-    """Return an object as sentences call it."""
+    """Return the kind and name of an object for a sentence."""
     return sentences.named(ref.kind, ref.name, ref.namespace)
 
 
@@ -78,24 +83,25 @@ def told(step: Step) -> str:
     """Return the sentence of a step, with all its writes."""
     actor = ACTORS.get(step.actor, f"the {step.actor.replace('-', ' ')}")
     clauses: list[str] = []
-    for is_done, group in groupby(step.writes, lambda write: _done(write) is not None):
+    for is_action, group in groupby(step.writes, lambda write: _done(write) is not None):
         writes = [*group]
-        clauses += [sentences.sentence(actor, filter(None, map(_done, writes)))] if is_done else _happenings(writes)
+        clauses += [sentences.sentence(actor, filter(None, map(_done, writes)))] if is_action else _happenings(writes)
     return "; ".join(clauses) or sentences.sentence(actor, ())
 
 
 def _done(write: Write) -> sentences.Clause | None:
-    """Return a write that has the actor of its step as its subject, and None for the others."""
+    """Return the clause for a write that is told as the actor's action, or None for one that just happens to an object."""
     target = _short(write.target)
     on_node = write.node and f"on {write.node}"
     remark = write.detail and f"({write.detail})"
+    if write.after is not None:
+        created = f"with {counted(write.after, 'replica')}"
+    else:
+        created = f"for {write.node}" if write.node else ""
     forms = {
         "apply": ("update", write.detail and f"to {write.detail}"),
         "update": ("update", remark),
-        "create": (
-            "create",
-            f"with {counted(write.after, 'replica')}" if write.after is not None else write.node and f"for {write.node}",
-        ),
+        "create": ("create", created),
         "scale": ("scale", f"from {write.before} to {write.after}"),
         "delete": ("delete", on_node),
         "bind": ("bind", f"to {write.node}"),
@@ -114,7 +120,7 @@ def _done(write: Write) -> sentences.Clause | None:
 
 
 def _happenings(writes: Sequence[Write]) -> Iterator[str]:
-    """Yield the clauses of the writes whose subject is their object."""
+    """Yield the clauses that have the written object as their subject, such as "pod web-1 becomes ready"."""
     for (verb, node), group in groupby(writes, lambda write: (write.verb, write.node if write.verb in _STATES else "")):
         alike = [*group]
         if verb in _STATES:
@@ -167,19 +173,22 @@ def _after_installation(counterexample: Counterexample) -> tuple[Placement, Sequ
 
 def _at_first(start: Placement, workloads: Sequence[Ref], *, is_at_minimum: bool) -> str:
     zones = {node.name: node.zone for node in start.nodes}
-    pods = [
-        f"{pod.name} "
-        + (f"on {pod.node}" + (f" ({zones[pod.node]})" if zones.get(pod.node) else "") if pod.node else "without a node")
-        + ("" if pod.phase == "ready" else f" [{pod.phase}]")
-        for pod in sorted(start.pods, key=lambda pod: (len(pod.name), pod.name))
-        if pod.workload in workloads or not workloads
-    ]
+    pods = []
+    for pod in sorted(start.pods, key=lambda pod: (len(pod.name), pod.name)):
+        if workloads and pod.workload not in workloads:
+            continue
+        text = f"{pod.name} on {pod.node}" if pod.node else f"{pod.name} without a node"
+        if pod.node and zones.get(pod.node):
+            text += f" ({zones[pod.node]})"
+        if pod.phase != "ready":
+            text += f" [{pod.phase}]"
+        pods.append(text)
     when = "at first, at the autoscaler's minimum" if is_at_minimum else "at first"
     return f"{when}: {some(pods)}" if pods else ""
 
 
 def ending(counterexample: Counterexample) -> Iterator[str]:
-    """Yield what goes on after the last step: a loop, rejected requests, and pods that wait, with the scheduler's message."""
+    """Yield what persists after the last step: a loop, rejected requests, and waiting pods with the scheduler's message."""
     steps = counterexample.steps
     last = steps[-1].placement if steps else counterexample.start
     if counterexample.loop is not None:
@@ -193,7 +202,8 @@ def ending(counterexample: Counterexample) -> Iterator[str]:
         elif pod.message and (pod.workload in workloads or not workloads):
             waiting.setdefault(f"Pending: {pod.message}", []).append(pod.name)
     for message, names in waiting.items():
-        yield f"{f'pod {names[0]} is' if len(names) == 1 else f'pods {some(names)} are'} {message}"
+        subject = f"pod {names[0]} is" if len(names) == 1 else f"pods {some(names)} are"
+        yield f"{subject} {message}"
 
 
 def _pods(placement: Placement) -> dict[str, PodState]:

@@ -1,4 +1,10 @@
-"""Makes a result speak of the user's custom objects and their fields, where the search has only known their stand-ins."""
+"""Rewrites a result of `kubeproof manifests` in terms of the user's custom resources.
+
+The search replaces a known custom resource by *stand-ins*: the built-in objects that its operator would create
+(`inputs/custom.py`). The user cannot edit those, and may not know their names. So `name_owners` substitutes the custom object's
+name in all messages, and translates each suggested patch of a stand-in into a patch of the custom object. A suggestion is
+dropped if no field expresses it, or if that field would change more than was explored.
+"""
 
 from __future__ import annotations
 
@@ -37,16 +43,16 @@ def name_owners(result: Result, stand_ins: Sequence[StandIn]) -> Result:
     details.violations = [_translate_fixes(violation, stand_ins) for violation in details.violations]
     details.suggestions = collect_suggestions(details.violations)
     names = {}
-    for each in stand_ins:
-        for namespace in ("", each.ref.namespace):
-            own = named(each.ref.kind, each.ref.name, namespace)
-            owner = named(each.owner.kind, each.owner.name, namespace)
-            names[own] = owner if each.ref.kind in (*ROLLING, AUTOSCALER) else f"{own} of {owner}"
+    for stand_in in stand_ins:
+        for namespace in ("", stand_in.ref.namespace):
+            own = named(stand_in.ref.kind, stand_in.ref.name, namespace)
+            owner = named(stand_in.owner.kind, stand_in.owner.name, namespace)
+            names[own] = owner if stand_in.ref.kind in (*ROLLING, AUTOSCALER) else f"{own} of {owner}"
     pattern = re.compile(rf"\b(?:{'|'.join(map(re.escape, names))})(?![\w/-]|\.\w)")
 
     def rename(value: Any) -> Any:
         if isinstance(value, dict):
-            return {name: each if name in VERBATIM else rename(each) for name, each in value.items()}
+            return {name: child if name in VERBATIM else rename(child) for name, child in value.items()}
         if isinstance(value, list):
             return [*map(rename, value)]
         return pattern.sub(lambda found: names[found[0]], value) if isinstance(value, str) else value
@@ -57,13 +63,17 @@ def name_owners(result: Result, stand_ins: Sequence[StandIn]) -> Result:
 
 def _translate_fixes(violation: ManifestViolation, stand_ins: Sequence[StandIn]) -> ManifestViolation:
     suggestions = []
-    for each in violation.suggestions or ():
+    for suggestion in violation.suggestions or ():
         try:
-            suggestions.append(_translate_fix(each, stand_ins))
+            suggestions.append(_translate_fix(suggestion, stand_ins))
         except (Inexpressible, NotEvaluable):
             continue
     concerned = {place.what for place in violation.places}
-    owners = {each.owner for each in stand_ins if named(each.ref.kind, each.ref.name, each.ref.namespace) in concerned}
+    owners = {
+        stand_in.owner
+        for stand_in in stand_ins
+        if named(stand_in.ref.kind, stand_in.ref.name, stand_in.ref.namespace) in concerned
+    }
     for stand_in in stand_ins:
         if stand_in.owner in owners and (fix := stand_in.description.fixes.get(violation.property)):
             what = f"in {stand_in.owner}, {fix}"
@@ -75,7 +85,8 @@ def _translate_fixes(violation: ManifestViolation, stand_ins: Sequence[StandIn])
 
 
 def _translate_fix(suggestion: Suggestion, stand_ins: Sequence[StandIn]) -> Suggestion:
-    by_ref = {each.ref: each for each in stand_ins}
+    """Turn the patches of stand-ins in a suggestion into patches of their owners. Raises Inexpressible and NotEvaluable."""
+    by_ref = {stand_in.ref: stand_in for stand_in in stand_ins}
     documents = []
     fields: list[str] = []
     for text in re.split(r"^---\n", suggestion.patch, flags=re.MULTILINE):
@@ -88,7 +99,7 @@ def _translate_fix(suggestion: Suggestion, stand_ins: Sequence[StandIn]) -> Sugg
         if patch.keys() != {"apiVersion", "kind", "metadata", "spec"}:
             raise Inexpressible
         owner = stand_in.owner
-        own: Json = {
+        owner_patch: Json = {
             "apiVersion": stand_in.manifest.value["apiVersion"],
             "kind": owner.kind,
             "metadata": metadata | {"name": owner.name},
@@ -98,32 +109,37 @@ def _translate_fix(suggestion: Suggestion, stand_ins: Sequence[StandIn]) -> Sugg
             if source is None:
                 raise Inexpressible
             fields.append(".".join(source))
-            inner = own
+            inner = owner_patch
             for key in source[:-1]:
                 inner = inner.setdefault(key, {})
             inner[source[-1]] = value
-        _require_no_other_effect(stand_in, merged(stand_in.manifest.value, own))
-        documents.append(f"{text.splitlines()[0]}\n{yaml.safe_dump(own, sort_keys=False)}")
+        _require_no_other_effect(stand_in, merged(stand_in.manifest.value, owner_patch))
+        documents.append(f"{text.splitlines()[0]}\n{yaml.safe_dump(owner_patch, sort_keys=False)}")
     if not fields:
         return suggestion
     return structs.replace(suggestion, what=f"{suggestion.what} ({listed(fields)})", patch="---\n".join(documents))
 
 
 def _list_changes(patch: Any, keys: list[str]) -> Iterator[tuple[list[str], Any]]:
+    """Yield the path and the value of each leaf of a patch."""
     if isinstance(patch, dict) and patch:
-        for name, each in patch.items():
-            yield from _list_changes(each, [*keys, name])
+        for name, child in patch.items():
+            yield from _list_changes(child, [*keys, name])
     else:
         yield keys, patch
 
 
 def _require_no_other_effect(stand_in: StandIn, after: Json) -> None:
-    """Only the change of one stand-in was explored, so the changed owner must mean the same in all else."""
+    """Raise Inexpressible if the patched owner would also differ outside the one stand-in whose change was explored."""
     before = stand_in.manifest.value
-    for each in stand_in.siblings:
-        if is_true(each.when, before) != is_true(each.when, after):
+    for sibling in stand_in.siblings:
+        if is_true(sibling.when, before) != is_true(sibling.when, after):
             raise Inexpressible
-        if any(is_true(gap.when, after) and not is_true(gap.when, before) for gap in each.unknown):
+        if any(is_true(gap.when, after) and not is_true(gap.when, before) for gap in sibling.unknown):
             raise Inexpressible
-        if each is not stand_in.description and is_true(each.when, after) and fill(each.spec, before) != fill(each.spec, after):
+        if (
+            sibling is not stand_in.description
+            and is_true(sibling.when, after)
+            and fill(sibling.spec, before) != fill(sibling.spec, after)
+        ):
             raise Inexpressible

@@ -1,4 +1,9 @@
-"""JSON merge patches (RFC 7386), in which None removes a field."""
+"""Computes and combines the patches with which `kubeproof manifests` presents its suggested fixes.
+
+A fix is explored as whole objects, but the user should read only what changes. These are JSON merge patches (RFC 7386), in
+which None removes a field. Such a patch replaces a list as a whole, so a change to containers becomes a strategic merge patch
+instead (`derive_container_patch`).
+"""
 
 from __future__ import annotations
 
@@ -29,7 +34,7 @@ def overlay(first: Any, second: Any) -> Any:
 def contains(value: Any, patch: Any) -> bool:
     """Return whether a value is already as a patch would make it."""
     if isinstance(patch, dict):
-        return isinstance(value, dict) and all(contains(value.get(name), each) for name, each in patch.items())
+        return isinstance(value, dict) and all(contains(value.get(name), child) for name, child in patch.items())
     return bool(value == patch)
 
 

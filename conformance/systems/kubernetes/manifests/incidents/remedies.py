@@ -1,4 +1,9 @@
-"""Small changes that may remove the cause of a violation. They are guesses: suggestions.py explores them."""
+"""Proposes small changes to the manifests that may fix a violation, such as a budget, a spread constraint or a replica.
+
+The heuristics look at the counterexample. If pods were evicted, they propose a disruption budget; if a zone failed, spreading
+over zones; if a pod stays pending, whatever addresses the scheduler's message. Each `Remedy` is only a guess: `suggestions`
+explores the changed manifests before `kubeproof manifests` recommends it.
+"""
 
 from __future__ import annotations
 
@@ -41,14 +46,14 @@ def remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]) -> Ite
     case = _Case(counterexample, objects)
     match counterexample.violation.property:
         case "available" | "budget_kept":
-            found = case.lost_pods()
+            candidates = case.lost_pods()
         case "spread_kept":
-            found = case.skew()
+            candidates = case.skew()
         case "drain_ends" | "rollout_ends" | "pods_placed" | "comes_to_rest":
-            found = case.stuck()
+            candidates = case.stuck()
         case _:  # the cause of a user's invariant may be any
-            found = (remedy for causes in (case.lost_pods, case.stuck, case.skew) for remedy in causes())
-    return (each for each in found if any(objects.get(ref) != value for ref, value in each.objects.items()))
+            candidates = (remedy for causes in (case.lost_pods, case.stuck, case.skew) for remedy in causes())
+    return (candidate for candidate in candidates if any(objects.get(ref) != value for ref, value in candidate.objects.items()))
 
 
 class _Case:
@@ -67,20 +72,24 @@ class _Case:
     def lost_pods(self) -> Iterator[Remedy]:
         """Yield remedies for too few ready pods, by what has taken them away."""
         failed = {write.target.kind for write in self.writes if write.verb == "fail"}
-        key = ZONE if "Zone" in failed else HOSTNAME if "Node" in failed else None
+        topology_key = None
+        if "Zone" in failed:
+            topology_key = ZONE
+        elif "Node" in failed:
+            topology_key = HOSTNAME
         for ref in self.workloads:
             if self._spec(ref).get("replicas") == 1:
                 yield from self._more_replicas(ref)
             if "evict" in self.verbs:
                 yield from self._protection(ref)
-            if key:
-                yield from self._spread(ref, key)
+            if topology_key:
+                yield from self._spread(ref, topology_key)
             if "apply" in self.verbs:
                 yield from self._careful_rollout(ref)
             yield from self._no_preemption(ref)
             drawback = "if its pods need a majority, that grows too" if ref.kind == "StatefulSet" else ""
-            yield from (each._replace(drawback=drawback) for each in self._more_replicas(ref))
-        if key == ZONE and len({node.zone for node in self.last.nodes}) < 3:
+            yield from (remedy._replace(drawback=drawback) for remedy in self._more_replicas(ref))
+        if topology_key == ZONE and len({node.zone for node in self.last.nodes}) < 3:
             yield self._new_zone()
         if (budget := self.counterexample.violation.subject) and budget.kind == BUDGET:
             yield from self._one_disruption(budget)
@@ -146,11 +155,11 @@ class _Case:
     def _protection(self, ref: Ref) -> Iterator[Remedy]:
         labels = self._spec(ref)["template"].get("metadata", {}).get("labels", {})
         budgets = self._all(BUDGET, ref.namespace)
-        own = [each for each in budgets if selector_of(self._spec(each).get("selector")).matches(labels)]
+        own = [budget for budget in budgets if selector_of(self._spec(budget).get("selector")).matches(labels)]
         for budget in own:
             yield self._limited(budget, "")
         if not own and ref.kind != "DaemonSet":
-            taken = [each.name for each in budgets]
+            taken = [budget.name for budget in budgets]
             new = Ref(BUDGET, ref.namespace, self._unused(ref.name, taken) if ref.name in taken else ref.name)
             spec = {"maxUnavailable": 1, "selector": self._spec(ref)["selector"]}
             metadata = {"name": new.name, "namespace": new.namespace}
@@ -182,7 +191,10 @@ class _Case:
             yield Remedy(what, {budget: self._patched(budget, {"selector": selector})})
 
     def _without_unscaled(self, budget: Ref) -> Iterator[Remedy]:
-        """A budget allows no eviction if it needs the scale of a workload that has none. A whole minAvailable needs none."""
+        """Yield remedies for a budget that blocks evictions because it needs the scale of a workload that has none.
+
+        The budget can stop selecting that workload, or use an integer minAvailable, which needs no scale.
+        """
         selected = find_selected(budget, self.objects)
         unscaled = [ref for ref in selected if ref.kind not in SCALED]
         yield from self._narrower(budget, unscaled)
@@ -233,7 +245,7 @@ class _Case:
     def _no_preemption(self, victim: Ref) -> Iterator[Remedy]:
         workloads = {pod.name: pod.workload for step in self.counterexample.steps for pod in step.placement.pods}
         preemptors = [workloads.get(write.detail) for write in self.writes if write.verb == "preempt"]
-        for ref in dict.fromkeys(each for each in preemptors if each and each in self.objects):
+        for ref in dict.fromkeys(preemptor for preemptor in preemptors if preemptor and preemptor in self.objects):
             if "apply" in self.verbs:
                 yield from self._rollout_without_surge(ref)
             if name := self._pod(ref).get("priorityClassName"):
@@ -247,9 +259,9 @@ class _Case:
     def _higher_priority(self, ref: Ref) -> Iterator[Remedy]:
         """Let a pod preempt others. That helps a pod that needs one certain node, if its victims fit elsewhere."""
         classes = self._all("PriorityClass", "")
-        priorities = [self.objects[each]["value"] for each in classes if self.objects[each]["value"] < PRIORITY_MAX]
+        priorities = [self.objects[class_]["value"] for class_ in classes if self.objects[class_]["value"] < PRIORITY_MAX]
         priority = min(max([0, *priorities]) + PRIORITY_STEP, PRIORITY_MAX)
-        taken = [each.name for each in classes]
+        taken = [class_.name for class_ in classes]
         name = self._unused(ref.name, taken) if ref.name in taken else ref.name
         new = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": priority}
         changed = self._patched(ref, {"template": {"spec": {"priorityClassName": name}}})
@@ -268,14 +280,19 @@ class _Case:
             "labelSelector": self._spec(ref)["selector"],
             **_exactly(ref),
         }
-        others = [each for each in self._pod(ref).get("topologySpreadConstraints", ()) if each["topologyKey"] != key]
+        others = [other for other in self._pod(ref).get("topologySpreadConstraints", ()) if other["topologyKey"] != key]
         what = f"spread the pods of {named(ref)} over {'zones' if key == ZONE else 'nodes'}"
         yield self._pod_patch(ref, what, {"topologySpreadConstraints": [*others, constraint]})
 
     def _exact_spread(self, ref: Ref) -> Iterator[Remedy]:
         """Count only the pods of one revision, and only the nodes that can take a pod."""
         for field, value in _exactly(ref).items():
-            if ("apply" in self.verbs) if field == "matchLabelKeys" else (self.verbs & {"cordon", "fail"} or not self.verbs):
+            if field == "matchLabelKeys":
+                is_relevant = "apply" in self.verbs
+            else:
+                # Tainted nodes come from a drain or a failure, or are there already during the installation.
+                is_relevant = bool(self.verbs & {"cordon", "fail"}) or not self.verbs
+            if is_relevant:
                 shown = f"[{value[0]}]" if isinstance(value, list) else value
                 yield from self._constraints(
                     ref, f"set {field}: {shown} in the spread constraints of {named(ref)}", {field: value}
@@ -315,10 +332,10 @@ class _Case:
         nodes = self._all("Node", "")
         used = [Ref("Node", "", pod.node) for pod in self.last.pods if pod.workload in self.workloads]
         # Violations that choose the same node share the exploration of the whole cluster with it.
-        model = self.objects[max((each for each in used if each in self.objects), default=nodes[-1])]
+        model = self.objects[max((node for node in used if node in self.objects), default=nodes[-1])]
         copies: dict[Ref, Json] = {}
         for labels in changes:
-            name = self._unused("node", [each.name for each in (*nodes, *copies)])
+            name = self._unused("node", [node.name for node in (*nodes, *copies)])
             metadata = {"name": name, "labels": model["metadata"].get("labels", {}) | labels | {HOSTNAME: name}}
             copies[Ref("Node", "", name)] = model | {"metadata": metadata}
         return copies

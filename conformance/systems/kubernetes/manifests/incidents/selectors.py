@@ -1,4 +1,9 @@
-"""Narrower selectors: the smallest addition with which a budget lets go of some workloads and keeps the others."""
+"""Narrows the label selector of a PodDisruptionBudget that covers more workloads than it should.
+
+A drain is blocked, for example, if two budgets select the same pod. To propose a fix, `remedies` needs a selector that excludes
+some workloads and keeps the rest. `narrow_selector` looks for one label that tells them apart, and adds it to `matchLabels`, or
+else as a `NotIn` expression.
+"""
 
 from __future__ import annotations
 
@@ -43,4 +48,4 @@ def narrow_selector(selector: Json, selected: Mapping[Ref, Labels], excluded: Se
 def _is_distinctive(key: str, value: str, own: Sequence[Labels], others: Sequence[Labels]) -> bool:
     if key.endswith(("version", "chart")):  # Such a label changes with each release, and the selector would lose its pods.
         return False
-    return all(each.get(key) == value for each in own) and all(each.get(key) != value for each in others)
+    return all(labels.get(key) == value for labels in own) and all(labels.get(key) != value for labels in others)
