@@ -1,10 +1,15 @@
-"""The local states, messages and steps of an election, in the terms of models/election.py.
+"""The refinement mapping from the model of leader election (model/) to the proven specification, models/election.py.
 
-Known of a candidate: its phase and timer, what it has observed and for how long, its token, the request in flight. Known of the
-Lease: its version; of the resource: the highest token. Responses carry the record of a version, and candidates remember it.
+With it, `kubeproof explore` checks that each step of a candidate, the Lease or the guarded resource is a sequence of the
+specification's actions, so that the proof applies to impl/election.
 
-Relative versions (systems/election/model/versions.py) are judged, too: within a step a version bears the name that it has before.
-After a candidate is notified of a write, it has another name for the same version.
+A candidate is mapped to its phase and timer, the record that it has observed and its age, its fencing token, and its request in
+flight. The Lease is mapped to its version, and the resource to the highest token. A response carries the record of a version as
+a fact, on which its receiver may then rely.
+
+The model usually has only relative versions, "current" and "stale" (model/versions.py), so a write renames the versions that
+candidates remember. To the specification that must not look like a change. Within one step, each version therefore keeps the
+name that it had before the step.
 """
 
 from __future__ import annotations
@@ -60,7 +65,7 @@ from kubeproof.models.logic.formulas import Function, Quantified, Relation, Vari
 from kubeproof.models.logic.rewriting import Update, substitute
 
 NEXT = versions.CURRENT + 1
-"""The version that the Lease gets, where its present one is CURRENT."""
+"""The name of the version that a write creates, while the one before is still called CURRENT."""
 
 LEADING = {
     Phase.RENEW_WAIT: spec.renew_wait,
@@ -68,23 +73,23 @@ LEADING = {
     Phase.RENEW_RETRY: spec.renew,
     Phase.RELEASE: spec.release,
 }
-"""Where a candidate may stand while it acts as leader."""
+"""The phases in which a candidate may act as leader, each with its relation in the specification."""
 
 AT_REST = (Phase.IDLE, Phase.STOPPED)
 
 
 class Sent(NamedTuple):
-    """A request as an element. A candidate may have some that look alike: one that it has given up, and the next."""
+    """A request as an element of the specification. The flags tell an abandoned (`late`) request from an equal new one."""
 
     request: Request
     over: int | None
     """What the version that it overwrites is called; None for an update that does not say so."""
     late: bool = False
     new: bool = False
-    """It is sent in the step at hand."""
+    """Whether it is sent in the current step."""
 
     def __hash__(self) -> int:
-        """There are few at a time: what is in the request need not be looked at."""
+        """Hash only the cheap fields, since there are few requests at a time."""
         return hash((self.over, self.late, self.new))
 
     @property
@@ -93,14 +98,14 @@ class Sent(NamedTuple):
 
 
 class Seen(NamedTuple):
-    """A candidate's local state, with what the versions and requests in it are called."""
+    """A candidate's local state, with the names that its versions and requests have in the current step."""
 
     state: Candidate
     observed: int
     answered: int
     """The version in the response in flight."""
     in_flight: tuple[Sent, ...]
-    """The update or creation whose answer is awaited, if there is one."""
+    """The update or creation whose response is awaited, if there is one."""
     late: frozenset[Sent]
 
     @property
@@ -121,11 +126,11 @@ class Seen(NamedTuple):
 
     @property
     def new(self) -> tuple[Sent, ...]:
-        return tuple(each for each in self.in_flight if each.new)
+        return tuple(request for request in self.in_flight if request.new)
 
 
 class Heard(NamedTuple):
-    """The answer that an elector takes in a step, and what the version in it is called."""
+    """The response that an elector handles in a step, and the name of the version in it."""
 
     answer: Answer
     version: int
@@ -151,29 +156,29 @@ class Step:
 
 
 def part_of(action: Action) -> Action:
-    """What an action does to candidate `n`, if it asks something of each candidate, and changes each, by itself.
+    """Restrict an action on all candidates to the one candidate `n`, so that it can explain a local step.
 
-    The guards are conjunctions over the candidates, and no update looks at what another one knows. So the action is possible if
-    each of its parts is, and makes what they make together.
+    Its guards must be conjunctions over the candidates, and no update may read another candidate's state. Then the action is
+    enabled if each of its parts is, and has the combined effect of these parts.
     """
     own = Variable("n", spec.Candidate)
     part = Action(action.name, (own, *action.parameters), action.says)
     for name, guard in action.guards.items():
         assert isinstance(guard, Quantified)
         assert guard.universal
-        (each,) = guard.variables
-        part.guards[name] = substitute(guard.body, {each: own})
+        (bound,) = guard.variables
+        part.guards[name] = substitute(guard.body, {bound: own})
     for symbol, (parameters, body) in action.updates.items():
-        (each,) = parameters
+        (bound,) = parameters
         assert isinstance(symbol, Relation | Function)
-        part.updates[symbol] = Update(parameters, ite(each == own, body, symbol(each)))
+        part.updates[symbol] = Update(parameters, ite(bound == own, body, symbol(bound)))
     return part
 
 
 BY_CANDIDATE = replace(
     spec.election, actions=spec.election.actions | {"time_passes": part_of(spec.election.actions["time_passes"])}
 )
-"""The specification with time passing for one candidate, as local steps show it."""
+"""The specification in which time passes for one candidate at a time, as it does in local steps."""
 
 
 class Clock(Enum):
@@ -189,7 +194,7 @@ Passage = tuple[Clock, ...]
 
 
 def passages_of(joint: JointEvent) -> Iterator[Passage]:
-    """What the clocks may do in a joint event: those that do not skip the tick may have skipped an earlier one."""
+    """Yield what the clocks may do in a joint event. Those that do not skip this tick may have skipped an earlier one."""
     parts = [part for part in joint.parts if part is not None]
     return product(*([Clock.SKIPS] if part == SKIP else [Clock.ON_TIME, Clock.CATCHES_UP] for part in parts))
 
@@ -202,10 +207,11 @@ def clock_of(candidate: Candidate, event: Event) -> Clock:
 
 
 def lag_of(credit: int, options: Options) -> Fraction:
-    """How far a clock is ahead of its reading, which it makes up for in so many ticks.
+    """Return how far the specification's continuous clock is ahead of the model's reading, which has `credit` ticks to catch
+    up.
 
-    The reading advances by a tick or by none. The clock advances by 1, or by 1 / clock_ratio if it skips the tick or makes up for
-    one: so it is never slower than that.
+    The reading advances by one tick or by none. The continuous clock advances by 1, or by 1 / clock_ratio while the reading
+    skips a tick or catches up, so it is never slower than that.
     """
     return credit * (1 - 1 / options.clock_ratio_max) if credit else Fraction(0)
 
@@ -214,24 +220,24 @@ def lag_of(credit: int, options: Options) -> Fraction:
 
 
 def leaves_out(model: Model) -> list[str]:
-    """Return what of a model cannot be judged."""
+    """Return the features of a model that this mapping does not cover."""
     if isinstance(model.system, Zones):
         return [f"a duration over {BY_TICKS_MAX} ticks"]
     if not isinstance(model.system, Election):
         return ["other systems than election"]
     first = model.system.candidates[0]
     options = model.system.candidates[0].elector.options
-    unknown = {
+    unsupported = {
         "latency without request_timeout": first.latency and not options.request_timeout,
         "lease_recovery without write_gate": options.recovery and not options.write_gate,
         "lease_recovery with resource": options.recovery and options.fencing,
     }
-    return [what for what, wrong in unknown.items() if wrong]
+    return [what for what, is_used in unsupported.items() if is_used]
 
 
 def world(model: Model, system: Election) -> World:
-    """Candidates, versions, and passages of time; durations in ticks."""
-    options = {each.elector.identity: each.elector.options for each in system.candidates}
+    """Build the universes (candidates, versions, passages of time) and the constants. Durations are in ticks."""
+    options = {candidate.elector.identity: candidate.elector.options for candidate in system.candidates}
     common = system.candidates[0].elector.options
     slow_clocks = system.candidates[0].slow_clocks
     passages = list(dict.fromkeys(chain.from_iterable(map(passages_of, model.joint_events))))
@@ -244,26 +250,26 @@ def world(model: Model, system: Election) -> World:
         },
         rigid={},
         values={
-            spec.lease_duration: {(who,): each.lease_duration for who, each in options.items()},
-            spec.renew_deadline: {(who,): each.renew_deadline for who, each in options.items()},
-            spec.retry_period: {(who,): each.retry_period for who, each in options.items()},
-            spec.release_time: {(who,): 0 if each.stops_first else each.renew_deadline for who, each in options.items()},
+            spec.lease_duration: {(who,): own.lease_duration for who, own in options.items()},
+            spec.renew_deadline: {(who,): own.renew_deadline for who, own in options.items()},
+            spec.retry_period: {(who,): own.retry_period for who, own in options.items()},
+            spec.release_time: {(who,): 0 if own.stops_first else own.renew_deadline for who, own in options.items()},
             spec.response_delay.symbol: {(): common.response_delay_max},
             spec.clock_ratio.symbol: {(): common.clock_ratio_max},
             # what fires a timer is a tick, which has made up for a bit of the one that was skipped
             spec.rounding.symbol: {(): lag_of(max(0, slow_clocks - 2), common)},
             spec.elapsed: {at: 1 if clock is Clock.ON_TIME else 1 / common.clock_ratio_max for at, clock in clocks.items()},
-            spec.ticks: {at: int(clock is not Clock.SKIPS) for at, clock in clocks.items()},
+            spec.ticks: {at: 0 if clock is Clock.SKIPS else 1 for at, clock in clocks.items()},
             spec.version_0.symbol: {(): NO_VERSION},
         },
     )
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """All steps: of candidates, of the Lease, of the resource."""
+    """Translate all steps of the candidates, the Lease and the resource."""
     assert isinstance(model.system, Election)
     common = world(model, model.system)
-    options = {each.elector.identity: each.elector.options for each in model.system.candidates}
+    options = {candidate.elector.identity: candidate.elector.options for candidate in model.system.candidates}
     mapped = Map(common, options, relative=not model.system.lease.writes)
     first = [*map(mapped.first, IDENTITIES, model.system.initial())]
     progress = Progress(partial(show, mapped), UNNEEDED, partial(times_out, options))
@@ -273,12 +279,15 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
 # ---- progress
 
 UNNEEDED = frozenset({"leases_are_bounded", "fresh_request", "clocks_are_read", "responses_arrive", "lease_get", "elector_try"})
-"""The model has finitely many durations, numbers no requests, and serves each read from the Lease. Without a failure or a
-timeout, each response arrives in time. That a read of the same record does not restart the wait is up to the elector."""
+"""The assumptions of the liveness theorem that need not be tested on this model.
+
+It has finitely many durations, numbers no requests, and serves each read from the Lease. Without a failure or a timeout, each
+response arrives in time. And the elector itself must ensure that reading the same record does not restart its wait.
+"""
 
 
 def show(mapped: Map, component: int, state: Local) -> Part:
-    """Return who runs and who leads. On a loop without faults, who runs now is who runs in the end."""
+    """Map who runs and who is leader. On a loop without faults, those that run now are those that run forever."""
     if isinstance(state, Lease):
         return Part(mapped.lease(state.stored.resource_version))
     known = Known()
@@ -293,34 +302,34 @@ def show(mapped: Map, component: int, state: Local) -> Part:
 
 
 def times_out(options: Mapping[str, Options], taken: Transition) -> bool:
-    """Whether a candidate's deadline has passed before it has the response to its request."""
+    """Return whether a candidate's deadline has passed before it has the response to its request."""
     component, before, *_ = taken
     if not isinstance(before, Candidate) or before.elector.request is None:
         return False
     return deadline_has_passed(options[IDENTITIES[component]], before.elector)
 
 
-# ---- the map
+# ---- the mapping
 
 
 class Map:
-    """The map of steps. States are mapped once, as many steps have them in common."""
+    """Translates steps. Each state is mapped once, as many steps share it."""
 
     def __init__(self, world: World, options: Mapping[str, Options], relative: bool) -> None:
         self.world = world
         self.options = options
         self.relative = relative
         self._alike: Alike[Known] = Alike()
-        self._candidates = {who: self._alike.once(partial(known_of, who, each)) for who, each in options.items()}
+        self._candidates = {who: self._alike.once(partial(known_of, who, own)) for who, own in options.items()}
         self._named = Once(named)
         self._remembered: Once[Seen, Facts] = Once(lambda seen: frozenset(remembered(seen)))
         self._resource = self._alike.once(resource)
 
     def first(self, who: str, state: Local) -> First:
-        """A component before anything has happened."""
+        """Map the initial state of a component."""
         if isinstance(state, Candidate):
-            seen = self._named(state)
-            return First(self._candidates[who](seen), self._remembered(seen))
+            view = self._named(state)
+            return First(self._candidates[who](view), self._remembered(view))
         if isinstance(state, Lease):
             version = state.stored.resource_version
             return First(self.lease(version), frozenset(recorded(version, state.stored.record)))
@@ -328,17 +337,17 @@ class Map:
         return First(self._resource(state), frozenset())
 
     def abstract(self, taken: Transition) -> Abstract:
-        """The step as the specification sees it."""
-        component, before, happens, taken_step = taken
+        """Translate a step into the specification's terms."""
+        component, before, trigger, taken_step = taken
         after = taken_step.state
         sends = taken_step.sends
-        cause = happens.body if isinstance(happens, Message) else happens
+        cause = trigger.body if isinstance(trigger, Message) else trigger
         if isinstance(before, Candidate) and isinstance(after, Candidate):
             assert isinstance(cause, Event | Written | Answer)
             return self._of_candidate(self.step(IDENTITIES[component], before, cause, after), sends)
         if isinstance(before, Lease) and isinstance(after, Lease):
             assert isinstance(cause, Served)
-            return self._of_lease(before, cause.request, after, [each.body for each in sends])
+            return self._of_lease(before, cause.request, after, [message.body for message in sends])
         assert isinstance(before, Resource)
         assert isinstance(after, Resource)
         assert isinstance(cause, Write)
@@ -349,18 +358,19 @@ class Map:
     # ---- candidates
 
     def step(self, who: str, before: Candidate, cause: Event | Written | Answer, after: Candidate) -> Step:
-        """A candidate's step, with names for what it knows before and afterwards."""
-        seen = self._named(before)
+        """Return a candidate's step, with consistent names for the versions and requests before and after it."""
+        view = self._named(before)
         heard = None
         if isinstance(cause, Answer) and after.answer is None:
             heard = Heard(cause, cause.resource_version)
         elif isinstance(cause, Event) and cause.name == ANSWER.name:
             assert before.answer is not None
-            heard = Heard(before.answer, seen.answered)
-        return Step(who, seen, cause, heard, self._renamed(seen, cause, heard, self._named(after)))
+            heard = Heard(before.answer, view.answered)
+        return Step(who, view, cause, heard, self._renamed(view, cause, heard, self._named(after)))
 
     def _renamed(self, before: Seen, cause: Event | Written | Answer, heard: Heard | None, after: Seen) -> Seen:
-        """The state afterwards, in the names of the state before. What is stale looks alike as soon as it is taken."""
+        """Return the state after a step in the names of the state before, undoing the model's normalization of versions."""
+        # The model merges OTHER_STALE into STALE as soon as the response is handled.
         settled = heard is not None and self.relative and heard.version == versions.OTHER_STALE
         names: dict[int | None, int] = {versions.STALE: versions.OTHER_STALE} if settled else {}
         observed = names.get(after.observed, after.observed)
@@ -371,11 +381,11 @@ class Map:
             answered = before.answered
             in_flight = before.in_flight
         elif heard is not None or in_flight != before.in_flight or _gives_up(cause):
-            in_flight = tuple(each._replace(over=names.get(each.over, each.over), new=True) for each in in_flight)
+            in_flight = tuple(request._replace(over=names.get(request.over, request.over), new=True) for request in in_flight)
         late = after.late
         if late and before.in_flight:
-            given_up = {each._replace(late=True): each for each in before.in_flight}
-            late = frozenset(each if each in before.late else given_up.get(each, each) for each in late)
+            abandoned = {request._replace(late=True): request for request in before.in_flight}
+            late = frozenset(request if request in before.late else abandoned.get(request, request) for request in late)
         renamed = Seen(after.state, observed, answered, in_flight, late)
         return after if renamed[1:] == after[1:] else renamed
 
@@ -389,12 +399,12 @@ class Map:
             self._remembered(before).union(arrived),
             [(name, {"n": step.who} | arguments) for name, arguments in self._calls(step)],
             candidate(after),
-            self._remembered(after).union(*(called(each.body, before) for each in sends)),
-            [*before.requests, *(each for each in after.requests if each not in before.requests)],
+            self._remembered(after).union(*(called(message.body, before) for message in sends)),
+            [*before.requests, *(request for request in after.requests if request not in before.requests)],
         )
 
     def _calls(self, step: Step) -> Iterator[Proposal]:
-        """The actions that a candidate's step may be, in their order."""
+        """Yield the specification's actions that a candidate's step should correspond to, in order."""
         before = step.before
         after = step.after
         event = step.event
@@ -410,8 +420,8 @@ class Map:
             yield "lease_get", {"v": step.heard.version}
         for request in before.in_flight:
             if after.guarded and not before.guarded:
-                got = "elector_recovered" if before.phase is Phase.RECOVER else "elector_acquired"
-                yield got, {"r": request, "w": after.observed}
+                action = "elector_recovered" if before.phase is Phase.RECOVER else "elector_acquired"
+                yield action, {"r": request, "w": after.observed}
             elif before.phase is Phase.RENEW and after.phase is Phase.RENEW_WAIT:
                 same_token = before.elector.fencing_token == after.elector.fencing_token
                 yield "elector_renewed" if same_token else "elector_retaken", {"r": request, "w": after.observed}
@@ -427,86 +437,86 @@ class Map:
             yield "elector_release" if request.releases else "elector_try", {"r": request}
 
     def _passage(self, step: Step) -> Passage:
-        """One of the passages in which the candidate's clock does what it does."""
+        """Return any passage of time in which this candidate's clock behaves as in the step."""
         assert isinstance(step.cause, Event)
         clock = clock_of(step.before.state, step.cause)
         component = IDENTITIES.index(step.who)
-        return next(each for each in self.world.universes[spec.Passage] if each[component] is clock)
+        return next(passage for passage in self.world.universes[spec.Passage] if passage[component] is clock)
 
     # ---- the Lease, and the resource
 
-    def _of_lease(self, before: Lease, request: Request, after: Lease, says: Iterable[Any]) -> Abstract:
-        """The Lease takes a write, or only answers."""
-        told = list(says)
+    def _of_lease(self, before: Lease, request: Request, after: Lease, sends: Iterable[Any]) -> Abstract:
+        """Translate a step in which the Lease accepts a write, or only responds."""
+        bodies = list(sends)
         version = before.stored.resource_version
-        made = after.stored.resource_version
-        if any(isinstance(each, Written) for each in told):
-            made = NEXT
+        new_version = after.stored.resource_version
+        if any(isinstance(body, Written) for body in bodies):
+            new_version = NEXT
         requests = [] if request.verb is Verb.GET else [Sent(request, over(request))]
-        names = {versions.CURRENT: made} if self.relative else {}
-        answers = [
-            facts(each, names.get(each.resource_version, each.resource_version), requests)
-            for each in told
-            if isinstance(each, Answer)
+        names = {versions.CURRENT: new_version} if self.relative else {}
+        response_facts = [
+            facts(body, names.get(body.resource_version, body.resource_version), requests)
+            for body in bodies
+            if isinstance(body, Answer)
         ]
         return _abstract(
             self.lease(version, *requests),
-            frozenset([*recorded(version, before.stored.record), *((spec.sent, (each,)) for each in requests)]),
+            frozenset([*recorded(version, before.stored.record), *((spec.sent, (write,)) for write in requests)]),
             [
-                ("lease_release" if each.releases else "lease_update", {"r": each, "w": made})
-                for each in requests
-                if made != version
+                ("lease_release" if write.releases else "lease_update", {"r": write, "w": new_version})
+                for write in requests
+                if new_version != version
             ],
-            self.lease(made),
-            frozenset([*recorded(made, after.stored.record), *chain.from_iterable(answers)]),
+            self.lease(new_version),
+            frozenset([*recorded(new_version, after.stored.record), *chain.from_iterable(response_facts)]),
             requests,
         )
 
     def lease(self, version: int, *requests: Sent) -> Known:
-        """What the Lease's version is, and what the request at hand wants."""
+        """Map the Lease's version, and whether each of the requests is a release."""
         known = Known()
         known.assign(spec.lease_version, (), version)
-        for each in requests:
-            known.set(spec.empties, (each,), each.releases)
+        for request in requests:
+            known.set(spec.empties, (request,), request.releases)
         return self._alike(known)
 
 
-def known_of(who: str, options: Options, seen: Seen, new: tuple[Sent, ...] = ()) -> Known:
-    """What a candidate's tuples are, and what the requests at hand want. Of one that is new nobody has heard."""
+def known_of(who: str, options: Options, view: Seen, new: tuple[Sent, ...] = ()) -> Known:
+    """Return what a candidate's state determines in the specification. The `new` requests are known not to be sent yet."""
     known = Known()
-    elector = seen.elector
-    leading = LEADING[elector.phase] if seen.guarded else None
+    elector = view.elector
+    leading = LEADING[elector.phase] if view.guarded else None
     for phase in dict.fromkeys(LEADING.values()):
         known.set(phase, (who,), phase is leading)
     if leading is not None and (time := _timer(elector, options)) is not None:
         known.assign(spec.timer, (who,), time)
     known.set(spec.working, (who,), works(elector))  # work behind a closed gate has no effect
-    if seen.state.paused:
+    if view.state.paused:
         known.set(spec.was_paused, (who,), True)
     if elector.fencing_token != NO_VERSION:
         known.assign(spec.fencing_token, (who,), elector.fencing_token)
     if elector.phase not in AT_REST:
-        known.assign(spec.lag, (who,), lag_of(seen.state.credit, options))
+        known.assign(spec.lag, (who,), lag_of(view.state.credit, options))
     if _observes(elector):
-        _map_observed(known, who, seen)
-    _map_requests(known, who, seen, new)
+        _map_observed(known, who, view)
+    _map_requests(known, who, view, new)
     return known
 
 
-def _map_observed(known: Known, who: str, seen: Seen) -> None:
-    record = seen.elector.observed_record
-    known.assign(spec.observed_version, (who,), seen.observed)
-    if seen.elector.observed_age < record.lease_duration:
-        known.assign(spec.observed_age, (who,), seen.elector.observed_age)
+def _map_observed(known: Known, who: str, view: Seen) -> None:
+    record = view.elector.observed_record
+    known.assign(spec.observed_version, (who,), view.observed)
+    if view.elector.observed_age < record.lease_duration:
+        known.assign(spec.observed_age, (who,), view.elector.observed_age)
     elif record.holder_identity != NO_IDENTITY:
         known.set(spec.expired, (who,), True)
 
 
-def _map_requests(known: Known, who: str, seen: Seen, new: tuple[Sent, ...]) -> None:
-    for request in seen.in_flight:
+def _map_requests(known: Known, who: str, view: Seen, new: tuple[Sent, ...]) -> None:
+    for request in view.in_flight:
         if not request.releases:
             known.set(spec.awaited, (who, request), True)
-    for request in (*seen.requests, *new):
+    for request in (*view.requests, *new):
         known.set(spec.empties, (request,), request.releases)
     for request in new:
         known.set(spec.sent, (request,), False)
@@ -520,25 +530,29 @@ def resource(state: Resource) -> Known:
 
 
 Proposal = tuple[str, dict[str, Any]]
+"""An action of the specification that a step should correspond to: its name and its arguments."""
 
 
 def _abstract(
     before: Known, given: Facts, calls: Iterable[Proposal], after: Known, claims: Facts, requests: Iterable[Sent]
 ) -> Abstract:
-    """The step, with what is in the requests."""
+    """Assemble a translated step, with the requests as elements and their contents as function values."""
     elements = list(requests)
     named_calls = tuple([Call(name, tuple(arguments.items())) for name, arguments in calls])
     if not elements:
         return Abstract(before, given, named_calls, after, claims)
     contents: Values = {
-        spec.sender: {(each,): each.request.identity for each in elements},
-        spec.over: {(each,): each.over for each in elements if each.over is not None},
+        spec.sender: {(element,): element.request.identity for element in elements},
+        spec.over: {(element,): element.over for element in elements if element.over is not None},
     }
     return Abstract(before, given, named_calls, after, claims, {spec.Request: elements}, contents)
 
 
 def lasting(step: Abstract) -> Abstract:
-    """The same step, with requests named by what is in them: enough where versions are absolute, and no request is sent twice."""
+    """Return the step with requests named only by their contents, so that the names are stable across steps.
+
+    That suffices if versions are absolute, and no request is sent twice.
+    """
     return Abstract(
         _lasting_known(step.before),
         frozenset((relation, _lasting(at)) for relation, at in step.given),
@@ -556,51 +570,51 @@ def lasting(step: Abstract) -> Abstract:
 def _lasting_known(known: Known) -> Known:
     return Known(
         {relation: set(map(_lasting, tuples)) for relation, tuples in known.true.items()},
-        {relation: set(map(_lasting, beginnings)) for relation, beginnings in known.closed.items()},
+        {relation: set(map(_lasting, prefixes)) for relation, prefixes in known.closed.items()},
         known.values,
     )
 
 
 def _lasting(elements: Iterable[Any]) -> tuple[Any, ...]:
-    return tuple(Sent(each.request, each.over) if isinstance(each, Sent) else each for each in elements)
+    return tuple(Sent(element.request, element.over) if isinstance(element, Sent) else element for element in elements)
 
 
 def named(state: Candidate) -> Seen:
-    """A local state in its own names."""
+    """Return the view of a state in which versions and requests have the names that the state itself uses."""
     request = state.elector.request
     return Seen(
         state,
         state.elector.resource_version,
         NO_VERSION if state.answer is None else state.answer.resource_version,
         () if request is None or request.verb is Verb.GET else (Sent(request, over(request)),),
-        frozenset(Sent(each, over(each), late=True) for each in state.late),
+        frozenset(Sent(abandoned, over(abandoned), late=True) for abandoned in state.late),
     )
 
 
 def over(request: Request) -> int | None:
-    """The version that a request overwrites: who creates a Lease overwrites none."""
+    """Return the version that a request overwrites: NO_VERSION for a creation, and None for an unconditional update."""
     return request.resource_version or (NO_VERSION if request.verb is Verb.CREATE else None)
 
 
 def _gives_up(cause: Event | Written | Answer) -> bool:
-    """Whether no request is awaited any more: one that is in flight afterwards is new, even if it looks like the last one."""
+    """Return whether the event abandons the awaited request. One in flight afterwards is new, even if it looks the same."""
     return isinstance(cause, Event) and cause.name == SIGNALS[Signal.DEADLINE_EXCEEDED].name
 
 
 def _timer(elector: ElectorState, options: Options) -> int | None:
-    """A leader's timer, by its reading. One that is due does not tell for how long it has been."""
+    """Return the reading of a leader's timer, or None if it is due, since the state does not say for how long."""
     if elector.phase is Phase.RENEW_WAIT:
         return elector.waited if elector.waited < options.retry_period else None
     return options.renew_deadline - elector.deadline_left if elector.deadline_left else None
 
 
 def _observes(elector: ElectorState) -> bool:
-    """Whether what it remembers is what it has observed: a release remembers the version that it reads, but not the record."""
+    """Return whether the remembered version and record belong together. A release keeps the version it reads, not the record."""
     return elector.phase not in (*AT_REST, Phase.RELEASE)
 
 
 def _has_observed(step: Step, heard: Heard) -> bool:
-    """Whether it has read, and observed what it has read: it does not, if it knows that version already."""
+    """Return whether the step handles a read that updates the observed record. That of a known version does not."""
     before = step.before
     after = step.after
     request = step.before.elector.request
@@ -620,31 +634,33 @@ def recorded(version: int, record: LeaderElectionRecord | None) -> Iterator[Fact
         yield spec.holder, (version, record.holder_identity)
 
 
-def facts(answer: Answer, version: int, asked: Iterable[Sent]) -> Iterator[Fact]:
-    """Return the facts in a response; to an update, that it has made this version."""
-    if answer.outcome is Outcome.OK:
-        yield from recorded(version, answer.record)
-        for request in asked:
+def facts(response: Answer, version: int, requests: Iterable[Sent]) -> Iterator[Fact]:
+    """Yield the facts in a response. A successful response to a write implies that this write has created the version."""
+    if response.outcome is Outcome.OK:
+        yield from recorded(version, response.record)
+        for request in requests:
             yield spec.accepted, (request, version)
 
 
-def remembered(seen: Seen) -> Iterator[Fact]:
-    """What a candidate counts on: the record that it has observed, the requests that it has sent, the answer under way."""
-    if _observes(seen.elector) and seen.observed != NO_VERSION:
-        yield from recorded(seen.observed, seen.elector.observed_record)
-    for request in seen.requests:
+def remembered(view: Seen) -> Iterator[Fact]:
+    """Yield the facts that a candidate relies on: its observed record, its sent requests, and the response in flight."""
+    if _observes(view.elector) and view.observed != NO_VERSION:
+        yield from recorded(view.observed, view.elector.observed_record)
+    for request in view.requests:
         yield spec.sent, (request,)
-    if seen.state.answer is not None:
-        yield from facts(seen.state.answer, seen.answered, seen.in_flight)
+    if view.state.answer is not None:
+        yield from facts(view.state.answer, view.answered, view.in_flight)
 
 
-def called(call: Any, by: Seen) -> Iterator[Fact]:
-    """Return the facts in a call of a candidate."""
+def called(call: Any, caller: Seen) -> Iterator[Fact]:
+    """Yield the facts that a candidate's call to the Lease or the resource claims."""
     if isinstance(call, Write):
         yield spec.write_sent, (call.token,)
-    else:
-        for request in by.in_flight if call.awaited else [Sent(call.request, over(call.request), late=True)]:
+    elif call.awaited:
+        for request in caller.in_flight:
             yield spec.sent, (request,)
+    else:
+        yield spec.sent, (Sent(call.request, over(call.request), late=True),)
 
 
 ELECTION = RefinementMap(BY_CANDIDATE, leaves_out, read)

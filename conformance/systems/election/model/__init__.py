@@ -1,4 +1,8 @@
-"""impl/election as a system to explore: client-go's elector and the Lease take every step.
+"""The model with which `kubeproof explore` checks client-go's leader election under every timing and fault.
+
+The main question is whether two candidates can act as leader at the same time. The elector and the Lease of impl/election take
+every step. `model` assembles the components in `candidate` and `lease` with the `properties`. `versions`, `zones` and `renaming`
+keep the state space small. "Guarded work" is what a leader runs in OnStartedLeading, such as a controller.
 
 Components are the candidates `a`, `b`, ..., the `lease`, and with the option `resource` the resource that the guarded work
 writes. Every action belongs to a candidate; an action of the API server belongs to the candidate whose request it processes.

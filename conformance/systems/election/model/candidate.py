@@ -1,7 +1,10 @@
-"""A candidate as a component: the elector, its connection to the API server, its clock, and the guarded work.
+"""One candidate in the model of leader election: client-go's elector (impl/election) with its environment.
 
-A request waits at the candidate until the API server takes it, and its answer until it arrives, so that it can be given up at
-any moment in between: then nobody knows whether it was applied, or will be.
+The elector itself is a pure state machine. This module adds its connection to the API server, a clock that may be slow, pauses,
+and the "guarded work" that runs while it is leader.
+
+A request waits at the candidate until the API server processes it, and its response until it arrives. The elector may time out
+at any moment in between. It then does not know whether the request was applied, or still will be.
 """
 
 from __future__ import annotations
@@ -26,24 +29,26 @@ SIGNALS = {signal: Event(signal.value, costs=COSTS.get(signal)) for signal in Si
 SERVE = {verb: Event(f"lease_{verb.value}") for verb in Verb}
 """The API server takes the request in flight."""
 SERVE_LATE = "lease_update_late"
-"""The API server takes a request that its sender has given up."""
+"""The API server processes a request that its sender has abandoned."""
 ANSWER = Event("elector_answer")
 PAUSE = Event("process_pause", costs=PAUSES)
 RESUME = Event("process_resume")
 WRITE = Event("work_write")
-TICK, SKIP = Event("tick"), Event("skip")
-"""Parts of time passing: the clock goes on by one tick, or it is slow and does not."""
+TICK = Event("tick")
+"""Time passes, and this candidate's clock advances by one tick."""
+SKIP = Event("skip")
+"""Time passes, but this candidate's clock is slow and does not advance."""
 
 
 class Call(NamedTuple):
-    """A request reaches the API server; nobody waits for the answer to one that was given up."""
+    """A request as it reaches the API server. `awaited` is false if its sender has abandoned it."""
 
     request: Request
     awaited: bool = True
 
 
 class Written(NamedTuple):
-    """The Lease has a new version. Candidates do not notice: this keeps their states canonical."""
+    """Tells all candidates that the Lease has a new version. It only renames their versions; the electors do not notice."""
 
 
 class Write(NamedTuple):
@@ -53,29 +58,29 @@ class Write(NamedTuple):
 
 
 class Candidate(NamedTuple):
-    """Times are ticks of the candidate's own clock."""
+    """The local state of a candidate. Times are ticks of its own clock."""
 
     elector: ElectorState
     answer: Answer | None = None
     """The response in flight to the awaited request."""
     late: frozenset[Request] = frozenset()
-    """Requests that were given up, and may be applied yet."""
+    """Requests that were abandoned, but may still be applied."""
     drained: int = 0
-    """For how long the guarded work goes on after its context has ended."""
+    """For how long the guarded work has kept running since its context ended."""
     credit: int = 0
     """Ticks that the clock has to take until it may skip one again."""
     paused: bool = False
     left: bool = False
-    """Run has returned, and did not try to give back the lease that it believed to hold."""
+    """Whether Run has returned without trying to release the Lease that it believed it held."""
 
 
 @dataclass(frozen=True, slots=True)
 class CandidateComponent:
-    """The steps of a candidate. `lease` and `resource` are components; `without` are events that never happen.
+    """The steps of a candidate. `lease` and `resource` are numbers of components; `without` are events that never happen.
 
-    `latency` lets answers take time, and requests that were given up be applied. `slow_clocks` is k if a clock may skip one tick
-    of k, 0 if all clocks are equal; `drain` the ticks after which the guarded work has returned. Versions are as in versions.py
-    if `relative`, else as they are.
+    With `latency`, responses take time, and abandoned requests may be applied. `slow_clocks` is k if a clock may skip one tick
+    in k, and 0 if all clocks are equal. The guarded work returns at most `drain` ticks after its context ends. With `relative`,
+    versions are abstracted as in versions.py.
     """
 
     elector: Elector
@@ -89,7 +94,7 @@ class CandidateComponent:
     without: frozenset[Event] = field(default_factory=frozenset)
 
     def initial(self) -> Candidate:
-        """Run was not called yet."""
+        """Return the state before Run is called."""
         return Candidate(self.elector.initial(self.wall_time))
 
     def events(self, state: Candidate) -> Iterator[Event]:
@@ -107,7 +112,7 @@ class CandidateComponent:
             yield WRITE
 
     def step(self, state: Candidate, event: Event) -> Step | None:
-        """One of these events, or a part of time passing."""
+        """Apply one of these events, or this candidate's part of a tick."""
         elector = state.elector
         if event in (TICK, SKIP):
             return self._time_passes(state, ticks=event == TICK)
@@ -123,8 +128,8 @@ class CandidateComponent:
             return Step(state, (Message(self.resource, Write(elector.fencing_token), synchronous=True),))
         if event.name == SERVE_LATE:
             assert isinstance(event.argument, Request)
-            left = state._replace(late=state.late - {event.argument})
-            return Step(left, (Message(self.lease, Call(event.argument, awaited=False), synchronous=True),))
+            without_request = state._replace(late=state.late - {event.argument})
+            return Step(without_request, (Message(self.lease, Call(event.argument, awaited=False), synchronous=True),))
         if elector.request is not None and event == SERVE[elector.request.verb]:
             return Step(state, (Message(self.lease, Call(elector.request), synchronous=True),))
         return self._happens(state, Signal(event.name))
@@ -143,7 +148,7 @@ class CandidateComponent:
         return Step(state._replace(answer=body)) if self.latency or state.paused else self._happens(state, body)
 
     def slack(self, state: Candidate) -> int | None:
-        """Ticks that may pass until a timer of the elector is due, or the guarded work must have returned; None is any number."""
+        """Return how many ticks may pass until a timer is due or the guarded work must have returned. None means any number."""
         bounds = [] if (left := self.elector.slack(state.elector)) is None else [left]
         if _drains(state.elector):
             bounds.append(self.drain - state.drained)
@@ -159,6 +164,7 @@ class CandidateComponent:
         return elector.phase not in (Phase.IDLE, Phase.STOPPED) or works(elector)
 
     def _time_passes(self, state: Candidate, *, ticks: bool) -> Step | None:
+        # A timer that is due must fire before time goes on, unless the process is paused.
         if not state.paused and self.slack(state) == 0:
             return None
         if not ticks:
@@ -169,31 +175,31 @@ class CandidateComponent:
         return Step(self._canonical(state._replace(elector=ticked[0], drained=drained, credit=max(0, state.credit - 1))))
 
     def _happens(self, state: Candidate, event: Signal | Answer) -> Step | None:
-        """The elector takes a step."""
+        """Let the elector take a step, and keep track of a request that it abandons."""
         before = state.elector
         stepped = self.elector.step(before, event)
         if stepped is None:
             return None
         elector, _ = stepped
-        answer = state.answer
+        response = state.answer
         late = state.late
-        if elector.request_id != before.request_id:  # it has given up its request
-            if answer is None and before.request is not None and self._can_be_applied(before.request):
+        if elector.request_id != before.request_id:  # It has abandoned its request.
+            if response is None and before.request is not None and self._can_be_applied(before.request):
                 late |= {before.request}
-            answer = None
+            response = None
         elif isinstance(event, Answer):
-            answer = None
+            response = None
         left = event is not Signal.CRASH and self._leaves(before, elector)
-        reached = Candidate(elector, answer, late, state.drained, state.credit, left=left)
+        reached = Candidate(elector, response, late, state.drained, state.credit, left=left)
         return Step(self._canonical(reached), labels=tuple(elector_labels(before, event, elector)))
 
     def _can_be_applied(self, request: Request) -> bool:
-        """Whether a request that was given up before the API server took it may still change the Lease."""
+        """Return whether a request that was abandoned before the API server processed it may still change the Lease."""
         stale = self.relative and request.resource_version == versions.STALE
         return self.latency and request.verb is not Verb.GET and not stale
 
     def _leaves(self, before: ElectorState, after: ElectorState) -> bool:
-        """Whether Run returns without a try to give back the lease."""
+        """Return whether Run returns in this step without trying to release the Lease."""
         if not self.elector.options.release_on_cancel or after.phase is not Phase.STOPPED or not self.elector.is_leader(before):
             return False
         return before.phase in (Phase.RENEW, Phase.RENEW_RETRY, Phase.RENEW_WAIT, Phase.DRAIN)

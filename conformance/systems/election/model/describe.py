@@ -1,4 +1,7 @@
-"""Local states and messages for people."""
+"""Formats the states and messages of the leader election model, for the counterexamples that `kubeproof explore` prints.
+
+For example, a candidate becomes "is leader, renews (2 left), update in flight, remembers lease of a, age 1".
+"""
 
 from __future__ import annotations
 
@@ -64,7 +67,7 @@ class Describe:
         if elector.observed_record.lease_duration:
             lease = self._lease(elector.resource_version, elector.observed_record)
             parts.append(f"remembers {lease}, age {elector.observed_age}")
-        parts += [f"abandoned: {each}" for each in sorted(map(_request, state.late))]
+        parts += [f"abandoned: {request}" for request in sorted(map(_request, state.late))]
         return ", ".join(parts)
 
     def _lease(self, version: int, record: LeaderElectionRecord) -> str:

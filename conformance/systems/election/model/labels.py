@@ -1,4 +1,8 @@
-"""The names of the branches that a step takes, for coverage."""
+"""Coverage labels for the steps of the leader election model, such as "conflict" or "lease taken over".
+
+A search that finds no violation says little if it never reached the interesting branches. So each step of an elector or of the
+Lease is labelled, and the explorer reports the labels that never occurred.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The Lease and the resource that leaders write, as components."""
+"""The two passive components of the leader election model: the Lease in the API server, and a resource that leaders write.
+
+The Lease serves the candidates' get, create and update requests with optimistic concurrency. The resource stands for whatever
+the election protects, and may check fencing tokens. Both set a flag in their state when a write is wrong, for example when a
+candidate releases another one's Lease. The invariants in `properties` test these flags.
+"""
 
 from __future__ import annotations
 
@@ -31,14 +36,14 @@ class Lease(NamedTuple):
     taken_over: bool = False
     """The last write has taken it from another holder."""
     robbed: bool = False
-    """Somebody has emptied the record of another."""
+    """A candidate has released the Lease while another one held it."""
     miscounted: bool = False
     """A write has counted a transition that was none, or none where there was one."""
 
 
 @dataclass(frozen=True, slots=True)
 class LeaseComponent:
-    """The API server with the Lease, for so many candidates. `writes` bounds those that it takes, 0 is any number."""
+    """The API server with the Lease. It accepts at most `writes` writes, or any number if that is 0."""
 
     candidates: int
     writes: int
@@ -50,22 +55,22 @@ class LeaseComponent:
         before = state.stored
         served = lease_step(before, request, self.bugs)
         assert served is not None
-        stored, (answer,) = served
-        told: tuple[Message, ...] = ()
-        if request.verb is not Verb.GET and answer.outcome is Outcome.OK:
+        stored, (response,) = served
+        sends: tuple[Message, ...] = ()
+        if request.verb is not Verb.GET and response.outcome is Outcome.OK:
             if 0 < self.writes < stored.resource_version:
                 return Step(state, beyond="writes")
             stored = self._canonical(stored)
-            answer = answer._replace(record=stored.record, resource_version=stored.resource_version)
+            response = response._replace(record=stored.record, resource_version=stored.resource_version)
             if not self.writes:
-                told = tuple(Message(each, Written(), synchronous=True) for each in range(self.candidates))
+                sends = tuple(Message(candidate, Written(), synchronous=True) for candidate in range(self.candidates))
             old = before.record or EMPTY_RECORD
             robbed = state.robbed or _robs(old, request)
             miscounted = state.miscounted or _miscounts(old, request)
             state = Lease(stored, _takes_over(old, request), robbed, miscounted)
         if call.awaited:
-            told += (Message(caller, answer, synchronous=True),)
-        return Step(state, told, (lease_label(before.record, request, answer.outcome),))
+            sends += (Message(caller, response, synchronous=True),)
+        return Step(state, sends, (lease_label(before.record, request, response.outcome),))
 
     def _canonical(self, stored: LeaseState) -> LeaseState:
         assert stored.record is not None
@@ -74,7 +79,8 @@ class LeaseComponent:
 
 def _takes_over(old: LeaderElectionRecord, request: Request) -> bool:
     assert request.record is not None
-    return NO_IDENTITY not in (holders := (old.holder_identity, request.record.holder_identity)) and holders[0] != holders[1]
+    holder = request.record.holder_identity
+    return NO_IDENTITY not in (old.holder_identity, holder) and old.holder_identity != holder
 
 
 def _robs(old: LeaderElectionRecord, request: Request) -> bool:
@@ -83,16 +89,17 @@ def _robs(old: LeaderElectionRecord, request: Request) -> bool:
 
 
 def _miscounts(old: LeaderElectionRecord, request: Request) -> bool:
-    """The first holder is no transition, nor is who holds it already, nor nobody.
+    """Return whether a write changes `leader_transitions` wrongly. A creation, a renewal and a release are no transitions.
 
-    An update that does not say which version it replaces cannot count, either.
+    An update without a version is exempt, since its sender cannot know which record it replaces.
     """
     assert request.record is not None
     if request.verb is Verb.UPDATE and request.resource_version == NO_VERSION:
         return False
     holder = request.record.holder_identity
-    transitions = request.verb is Verb.UPDATE and holder not in (NO_IDENTITY, old.holder_identity)
-    return request.record.leader_transitions != transitions
+    is_transition = request.verb is Verb.UPDATE and holder not in (NO_IDENTITY, old.holder_identity)
+    expected = 1 if is_transition else 0  # The count is relative to the stored record (versions.py).
+    return request.record.leader_transitions != expected
 
 
 class Resource(NamedTuple):
@@ -105,7 +112,7 @@ class Resource(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ResourceComponent:
-    """Takes writes: all, or with `fencing` those that are not older than the newest."""
+    """Accepts every write or, with `fencing`, only those whose token is at least the highest one so far."""
 
     fencing: bool
 

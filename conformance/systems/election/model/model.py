@@ -1,4 +1,9 @@
-"""The model of leader election: candidates, the Lease, the resource that they guard, and the properties."""
+"""The entry point of the leader election model: builds what `kubeproof explore` searches from a scenario's options.
+
+`model` validates the options, creates the candidates, the Lease and the optional guarded resource, and selects the properties
+that apply. Time passes for all candidates together, tick by tick. For long durations that would give too many states, so the
+model is then wrapped in the symbolic time of `zones`.
+"""
 
 from __future__ import annotations
 
@@ -61,22 +66,22 @@ class Election:
     resource: ResourceComponent | None
 
     def initial(self) -> tuple[Local, ...]:
-        """Nobody runs, and there is no Lease."""
+        """Return the state in which no candidate runs, and there is no Lease."""
         last = () if self.resource is None else (Resource(),)
-        return (*(each.initial() for each in self.candidates), Lease(), *last)
+        return (*(candidate.initial() for candidate in self.candidates), Lease(), *last)
 
     def events(self, component: int, state: Local) -> Iterator[Event]:
-        """Only candidates do something by themselves."""
+        """Yield the events of a component. Only candidates act by themselves."""
         if isinstance(state, Candidate):
             yield from self.candidates[component].events(state)
 
     def step(self, component: int, state: Local, event: Event) -> Step | None:
-        """One of these events, or a part of a joint event."""
+        """Apply one of these events, or a candidate's part of a tick."""
         assert isinstance(state, Candidate)
         return self.candidates[component].step(state, event)
 
     def receive(self, component: int, state: Local, message: Message) -> Step | None:
-        """All messages are calls, their answers, and what follows at once."""
+        """Deliver a call, a response or a notice of a write. All of them are synchronous."""
         body = message.body
         if isinstance(state, Candidate):
             assert isinstance(body, Written | Answer)
@@ -132,27 +137,28 @@ def model(
     symmetry: bool = False,
     bugs: Collection[str] = (),
 ) -> Model:
-    """Candidates a, b, ... that run for one Lease. Times are ticks, counts of events budgets.
+    """Build the model of the candidates a, b, ... that compete for one Lease. Times are ticks, and counts of events are
+    budgets.
 
-    - `request_timeout` is that of the HTTP client, 0 is none. `latency` lets answers take time, and a request that its sender has
-      given up be applied; without it a request is applied and answered at one moment, or never.
-    - `slow_clocks` is k if a clock may skip one tick of k: the fastest is k / (k - 1) times as fast as the slowest. 0: none may.
-    - `drain` is for how long the guarded work goes on after its context has ended, at most.
+    - `request_timeout` is that of the HTTP client; 0 means none. With `latency`, responses take time, and an abandoned request
+      may still be applied. Without it, a request is applied and responded to in one step, or never.
+    - `slow_clocks` is k if a clock may skip one tick in k, so that the fastest is k / (k - 1) times as fast as the slowest.
+      With 0, all clocks are equal.
+    - `drain` is the longest time for which the guarded work keeps running after its context has ended.
     - `last_lease_duration` and `last_renew_deadline` are those of the last candidate, if not 0.
-    - Where a bug trusts wall clocks, each is `wall_clock_offset` ahead of the one before, and time passes for so many `ticks`.
-    - `writes` bounds those of the Lease; 0 is any number.
-    - A `resource` is written by the guarded work, and looks at the fencing token if `fencing`.
-    - `validated_timing` makes the lease duration as long as is safe, if it is shorter.
+    - If a bug trusts wall clocks, each is `wall_clock_offset` ahead of the one before, and time stops after `ticks`.
+    - `writes` bounds the writes of the Lease; 0 means no bound.
+    - With `resource`, the guarded work writes a resource, which checks the fencing token if `fencing` is set.
+    - `validated_timing` raises the lease duration to a safe value, if it is shorter.
     - `any_release` disables the check of `release_only_own`.
-    - `recovery` and `progress` ask whether leaders can, and will, come back.
-
+    - `recovery` checks that there can always be a leader again, and `progress` that there will be.
     - `lease_recovery`, `recovery_deadline` and `write_gate` are the elector's options Recovery and WriteGate.
 
-    The other options are those of the elector (impl.election.Options). A pause breaks what an elector can promise, so with
-    `pauses` nobody asks for at most one leader. InvalidInput if the settings make no sense together.
+    The other options are those of the elector (impl.election.Options). No elector can guarantee a single leader if processes
+    pause, so that is not checked with `pauses`. Raises InvalidInput for options that contradict each other.
     """
-    given = _bugs(bugs)
-    keeps_wall_clocks = given.expiry_by_renew_time or given.first_observation_by_renew_time
+    injected = _bugs(bugs)
+    keeps_wall_clocks = injected.expiry_by_renew_time or injected.first_observation_by_renew_time
     problems = (
         (not 1 <= candidates <= len(IDENTITIES), f"candidates: expected 1 to {len(IDENTITIES)}, got {candidates}"),
         (slow_clocks == 1, "slow_clocks: expected 0 or at least 2, got 1"),
@@ -167,8 +173,8 @@ def model(
             "symmetry: expected candidates that are alike",
         ),
     )
-    for wrong, problem in problems:
-        if wrong:
+    for is_wrong, problem in problems:
+        if is_wrong:
             raise InvalidInput("size", None, problem)
     settings: dict[str, Any] = {
         "retry_period": retry_period,
@@ -186,10 +192,10 @@ def model(
         "write_gate": write_gate,
         "clock_ratio_max": Fraction(slow_clocks, slow_clocks - 1) if slow_clocks else Fraction(1),
         "response_delay_max": request_timeout if latency else 0,
-        "bugs": given,
+        "bugs": injected,
     }
     budgets: dict[str, int | None] = {CRASHES: crashes, CANCELS: cancels, FAILURES: failures, PAUSES: pauses}
-    without = {event for event in (*SIGNALS.values(), PAUSE) if not all(budgets[each] for each in budgets_of(event.costs))}
+    without = {event for event in (*SIGNALS.values(), PAUSE) if not all(budgets[budget] for budget in budgets_of(event.costs))}
     if not drain:
         without.add(SIGNALS[Signal.WORK_RETURNED])
     all_but_last = _options(settings, lease_duration, renew_deadline, validated=validated_timing)
@@ -213,10 +219,24 @@ def model(
     if keeps_wall_clocks:
         budgets[TICKS] = ticks
     can_renew = properties.CAN_RENEW if candidates == 1 else properties.LEADER_AGAIN
-    election = Election(components, LeaseComponent(candidates, writes, given), ResourceComponent(fencing) if resource else None)
+    election = Election(
+        components, LeaseComponent(candidates, writes, injected), ResourceComponent(fencing) if resource else None
+    )
+    names = [*IDENTITIES[:candidates], "lease"]
+    labels = [label for signal, label in SIGNAL_LABELS.items() if SIGNALS[signal] not in without]
+    labels += LABELS
+    if release_on_cancel:
+        labels += RELEASE_LABELS
+    if lease_recovery:
+        labels.append(RECOVERED)
+    if drain_before_release:
+        labels.append(DRAINS)
+    if resource:
+        names.append("resource")
+        labels += RESOURCE_LABELS
     by_ticks = Model(
         election,
-        (*IDENTITIES[:candidates], "lease", *(("resource",) if resource else ())),
+        tuple(names),
         messages_max=0,
         budgets=budgets,
         joint_events=tuple(_time_passes(candidates, slow=slow_clocks > 0, costs=TICKS if keeps_wall_clocks else None)),
@@ -240,17 +260,10 @@ def model(
                 (properties.AN_AMBIGUOUS_RENEWAL, latency and failures),
             )
         ),
-        may_end=None if writes or keeps_wall_clocks else lambda *_: False,  # time goes on
+        may_end=None if writes or keeps_wall_clocks else lambda *_: False,  # Without a bound, a final state is a deadlock.
         recoverable=(can_renew,) if recovery else (),
         eventually=(properties.LED_IN_THE_END,) if progress else (),
-        labels=(
-            *(label for signal, label in SIGNAL_LABELS.items() if SIGNALS[signal] not in without),
-            *LABELS,
-            *(RELEASE_LABELS if release_on_cancel else ()),
-            *((RECOVERED,) if lease_recovery else ()),
-            *((DRAINS,) if drain_before_release else ()),
-            *(RESOURCE_LABELS if resource else ()),
-        ),
+        labels=tuple(labels),
         describe=Describe(relative=not writes),
         bounds={"writes": writes},
     )
@@ -265,7 +278,7 @@ vars(model)["sizes_max"] = dict.fromkeys((*DURATIONS, "last_lease_duration", "la
 
 
 def _options(settings: Mapping[str, Any], lease_duration: int, renew_deadline: int, *, validated: bool) -> Options:
-    """A candidate's options. InvalidInput for those that NewLeaderElector rejects."""
+    """Build a candidate's options. Raises InvalidInput for those that NewLeaderElector rejects."""
     try:
         options = Options(lease_duration=lease_duration, renew_deadline=renew_deadline, **settings)
     except ValueError as problem:
@@ -276,11 +289,11 @@ def _options(settings: Mapping[str, Any], lease_duration: int, renew_deadline: i
 
 
 def _wanted(*choices: tuple[T, object]) -> Iterator[T]:
-    return (each for each, wanted in choices if wanted)
+    return (choice for choice, wanted in choices if wanted)
 
 
 def _time_passes(candidates: int, *, slow: bool, costs: str | None) -> Iterator[JointEvent]:
-    """All clocks go on by a tick; if some may be slow, also all but some."""
+    """Yield the tick of all clocks and, if clocks may be slow, each tick that some but not all of them skip."""
     for parts in product((TICK, SKIP) if slow else (TICK,), repeat=candidates):
         behind = [identity for identity, part in zip(IDENTITIES, parts, strict=False) if part is SKIP]
         if len(behind) < candidates:

@@ -1,4 +1,11 @@
-"""Properties of an election, on the local states of its components."""
+"""The properties that `kubeproof explore` checks in the leader election model.
+
+The central invariant is that at most one candidate acts as leader. Others concern releases, the count of transitions, and
+fencing. Witnesses are states that a meaningful search must reach, such as a failover. The recovery and liveness properties say
+that there can be, or will be, a leader again.
+
+Each predicate is applied to the states of all kinds of components, so it first tests which kind it has got.
+"""
 
 from __future__ import annotations
 
@@ -10,37 +17,37 @@ from kubeproof.impl.election.record import NO_IDENTITY
 
 
 def guarded(state: Local) -> bool:
-    """A candidate that acts as leader."""
+    """Return whether this is a candidate that acts as leader."""
     return isinstance(state, Candidate) and guarded_leader(state.elector)
 
 
 def working(state: Local) -> bool:
-    """A candidate whose guarded work runs."""
+    """Return whether this is a candidate whose guarded work runs."""
     return isinstance(state, Candidate) and works(state.elector)
 
 
 def runs(state: Local) -> bool:
-    """A candidate whose Run has been called and has not returned."""
+    """Return whether this is a candidate whose Run has been called and has not returned."""
     return isinstance(state, Candidate) and state.elector.phase not in (Phase.IDLE, Phase.STOPPED)
 
 
 def tries_to_release(state: Local) -> bool:
-    """No leader has left without a try to give back the lease."""
+    """Return false for a leader that has exited without trying to release the Lease."""
     return not (isinstance(state, Candidate) and state.left)
 
 
 def not_robbed(state: Local) -> bool:
-    """Whoever has emptied the record was its holder."""
+    """Return false for a Lease that a candidate other than its holder has released."""
     return not (isinstance(state, Lease) and state.robbed)
 
 
 def not_miscounted(state: Local) -> bool:
-    """Transitions are counted as they are."""
+    """Return false for a Lease whose transitions a write has miscounted."""
     return not (isinstance(state, Lease) and state.miscounted)
 
 
 def in_order(state: Local) -> bool:
-    """No former leader has written."""
+    """Return false for a resource that a former leader has written after a later one."""
     return not (isinstance(state, Resource) and state.disordered)
 
 
@@ -48,22 +55,22 @@ def in_order(state: Local) -> bool:
 
 
 def somebody_leads(*states: Local) -> bool:
-    """A candidate acts as leader."""
+    """Return whether any candidate acts as leader."""
     return any(map(guarded, states))
 
 
 def failed_over(candidate: Local, lease: Local) -> bool:
-    """A candidate leads that has taken the lease from another."""
+    """Return whether a candidate is leader after taking the Lease from another."""
     return guarded(candidate) and isinstance(lease, Lease) and lease.taken_over
 
 
 def emptied(state: Local) -> bool:
-    """The Lease is there and has no holder."""
+    """Return whether the Lease exists and has no holder."""
     return isinstance(state, Lease) and state.stored.record is not None and state.stored.record.holder_identity == NO_IDENTITY
 
 
 def applied_unanswered(candidate: Local, lease: Local) -> bool:
-    """A leader reads the lease again, and will find that its own renewal was applied."""
+    """Return whether a leader rereads the Lease, and will find that a renewal without a response was applied."""
     if not isinstance(candidate, Candidate) or not _holds(candidate, lease):
         return False
     assert isinstance(lease, Lease)
@@ -73,7 +80,7 @@ def applied_unanswered(candidate: Local, lease: Local) -> bool:
 
 
 def _holds(candidate: Candidate, lease: Local) -> bool:
-    """Whether the lease is its own, and it leads."""
+    """Return whether the candidate is leader, and the Lease is its own."""
     if not isinstance(lease, Lease) or lease.stored.record is None or not candidate.elector.guarded:
         return False
     return lease.stored.record.holder_identity == candidate.elector.observed_record.holder_identity
@@ -83,7 +90,7 @@ def _holds(candidate: Candidate, lease: Local) -> bool:
 
 
 def is_to_renew(candidate: Local, lease: Local, *_: Local) -> bool:
-    """Of one candidate: it leads, the lease is its own, and it may try to renew it now."""
+    """Return whether the only candidate is leader, holds the Lease, and may try to renew it now."""
     if not isinstance(candidate, Candidate) or not _holds(candidate, lease):
         return False
     elector = candidate.elector
@@ -91,7 +98,7 @@ def is_to_renew(candidate: Local, lease: Local, *_: Local) -> bool:
 
 
 def has_renewed(candidate: Local, *_: Local) -> bool:
-    """Of one candidate: it leads and has just renewed."""
+    """Return whether the only candidate is leader, and has just renewed."""
     return (
         guarded(candidate)
         and isinstance(candidate, Candidate)

@@ -1,19 +1,23 @@
-"""Renames candidates, which differ only in their identity."""
+"""Permutes the candidates' identities in the leader election model, for symmetry reduction.
+
+Candidates with equal settings differ only in their names, so "a is leader" and "b is leader" need to be explored only once.
+Every non-empty string in a state is an identity, which lets one generic function rename them all.
+"""
 
 from __future__ import annotations
 
 from typing import Any
 
 IDENTITIES = "abcdefgh"
-"""Of the candidates, in the order of their components."""
+"""The identities of the candidates, in the order of their components."""
 
 
 def rename(value: Any, numbers: tuple[int, ...]) -> Any:
-    """A local state or a message's body with every identity replaced by that of the component's new number."""
+    """Return a local state or message in which candidate i has the identity of candidate `numbers[i]`."""
     if isinstance(value, str):
         return IDENTITIES[numbers[IDENTITIES.index(value)]] if value else value
     if isinstance(value, frozenset):
-        return frozenset(rename(each, numbers) for each in value)
+        return frozenset(rename(item, numbers) for item in value)
     if isinstance(value, tuple):
-        return type(value)(*(rename(each, numbers) for each in value))
+        return type(value)(*(rename(item, numbers) for item in value))
     return value

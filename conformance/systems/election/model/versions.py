@@ -1,8 +1,10 @@
-"""Resource versions and other numbers that grow, cut down to what matters: so that a long-lived cluster has few states.
+"""Makes the state space of the leader election model finite, by abstracting resource versions and other growing counters.
 
-Versions are only compared for equality, and always with the one that the Lease has at that moment, or had when it answered. So
-the Lease always has the version CURRENT, and when it is written all that candidates remember or have under way of it becomes
-STALE. (The versions that serve as fencing tokens are compared by size: there they are left as they are, and bounded.)
+Every renewal increases the Lease's resourceVersion, so no state would ever repeat. But versions are only compared for equality,
+and always with the one that the Lease has now, or had when it responded. So the Lease always has the version CURRENT, and a
+write turns every copy of it that a candidate remembers, or has in flight, into STALE.
+
+Fencing tokens are compared by size. A model with these keeps the real versions instead, and bounds them.
 """
 
 from __future__ import annotations
@@ -12,15 +14,17 @@ from collections.abc import Iterable, Mapping
 from kubeproof.impl.election import Answer, ElectorState, LeaderElectionRecord, Request, Verb
 from kubeproof.impl.election.record import NO_VERSION
 
-STALE, OTHER_STALE, CURRENT = 1, 2, 3
-"""OTHER_STALE is that of an answer under way which is not what the candidate has observed so far, but older than the Lease."""
+STALE = 1
+OTHER_STALE = 2
+"""The version in a response in flight that is older than the Lease, but differs from what the candidate has observed."""
+CURRENT = 3
 
 
 def canonical(state: ElectorState) -> ElectorState:
-    """Without what counts on for ever and decides nothing.
+    """Return the state without the counters that grow forever and decide nothing.
 
-    Answers are delivered only to those who wait for them, so requests need no numbers. Of the transitions it only matters by how
-    much a write changes them: they are counted from the record that is stored.
+    A response is delivered only while it is awaited, so requests need no ids. For `leader_transitions` it matters only by how
+    much a write changes it, so it is counted relative to the stored record.
     """
     request = state.request
     if request is not None:
@@ -40,38 +44,38 @@ def _counted_from(old: LeaderElectionRecord, record: LeaderElectionRecord | None
 
 
 def uncounted(record: LeaderElectionRecord) -> LeaderElectionRecord:
-    """The record with its transitions counted from itself."""
+    """Return the record with its transitions counted relative to itself, which is 0."""
     return record._replace(leader_transitions=0)
 
 
 def settled(state: ElectorState) -> ElectorState:
-    """An answer has been taken: all stale versions are alike now."""
+    """Make all stale versions equal, which is possible once a response has been handled."""
     return _each_version(state, {OTHER_STALE: STALE})
 
 
 def aged(state: ElectorState) -> ElectorState:
-    """The Lease was written: what was its current version is no longer."""
+    """Turn the current version into a stale one, after the Lease was written."""
     return _each_version(state, {CURRENT: STALE})
 
 
-def _each_version(state: ElectorState, instead: Mapping[int, int]) -> ElectorState:
+def _each_version(state: ElectorState, renames: Mapping[int, int]) -> ElectorState:
     request = state.request
     if request is not None:
-        request = request._replace(resource_version=instead.get(request.resource_version, request.resource_version))
+        request = request._replace(resource_version=renames.get(request.resource_version, request.resource_version))
     return state._replace(
         request=request,
-        observed_version=instead.get(state.observed_version, state.observed_version),
-        resource_version=instead.get(state.resource_version, state.resource_version),
+        observed_version=renames.get(state.observed_version, state.observed_version),
+        resource_version=renames.get(state.resource_version, state.resource_version),
     )
 
 
 def aged_answer(answer: Answer, observed_version: int) -> Answer:
-    """The same for an answer under way to a candidate with this observed version."""
+    """Turn the current version into a stale one in a response that is in flight to a candidate with this observed version."""
     if answer.resource_version != CURRENT:
         return answer
     return answer._replace(resource_version=STALE if observed_version == CURRENT else OTHER_STALE)
 
 
 def can_still_be_applied(requests: Iterable[Request]) -> frozenset[Request]:
-    """Which of the requests that were given up may change the Lease after it was written: updates without a version, a bug."""
-    return frozenset(each for each in requests if each.verb is Verb.UPDATE and each.resource_version == NO_VERSION)
+    """Return the abandoned requests that can succeed even after another write: updates without a version, which are a bug."""
+    return frozenset(request for request in requests if request.verb is Verb.UPDATE and request.resource_version == NO_VERSION)
