@@ -1,4 +1,8 @@
-"""The verdict on a history as that of a recording."""
+"""Turns the outcome of the linearizability check (judge.py) into a result of `kubeproof check`.
+
+A violation gets the conflicting operations with their lines in the file. A history in which no response could have been wrong
+(contradictable.py) is reported as not checked, instead of as holding.
+"""
 
 from __future__ import annotations
 
@@ -17,29 +21,29 @@ LINEARIZABLE = "linearizable"
 
 
 def judged(path: str, model: Model, history: History, limits: Limits) -> Judged:
-    """Judge the history of a file."""
+    """Check the history that was read from `path`."""
     verdict, orders, explanation, limit = judge(model, history, limits)
     if verdict is Verdict.HOLDS and not is_contradictable(model, orders):
-        is_completed = any(each.end != NEVER for each in history)
+        is_completed = any(operation.end != NEVER for operation in history)
         lacking = "no response that could be wrong, such as that of a read" if is_completed else "no successful operation"
         return Judged(len(history), {}, not_judged={LINEARIZABLE: lacking})
     if explanation is None:
         return Judged(len(history), {LINEARIZABLE: verdict}, remark=limit)
     reason = f"line {explanation.stuck.line}: {shortened(explanation.reason(model))}"
     violation = Violation(LINEARIZABLE, reason, _evidence(path, model, explanation))
-    prefix = [described(model, each) for each in explanation.prefix]
-    core = [_shown(model, each) for each in explanation.core]
+    prefix = [described(model, operation) for operation in explanation.prefix]
+    core = [_shown(model, operation) for operation in explanation.core]
     return Judged(len(history), {LINEARIZABLE: verdict}, [violation], details=CheckDetails(legal_prefix=prefix, core=core))
 
 
 def _shown(model: Model, operation: Operation) -> ClientOperation:
-    """An operation with its time. `end` is null if the client never got an answer."""
-    process, request, answer, call, end, line = operation
-    text = shortened(model.describe(request, answer))
+    """Return an operation with its times. Its end is None if the client never got a response."""
+    process, request, response, call, end, line = operation
+    text = shortened(model.describe(request, response))
     return ClientOperation(str(process), text, call, None if end == NEVER else end, line)
 
 
 def _evidence(path: str, model: Model, explanation: Explanation) -> list[Evidence]:
-    """The operation without a place, and then the others that exclude it, in the order of the file."""
-    others = sorted((each for each in explanation.core if each != explanation.stuck), key=lambda each: each.call)
-    return [Evidence(path, each.line, shortened(described(model, each))) for each in (explanation.stuck, *others)]
+    """List the operation that cannot be linearized, and then those that exclude it, in the order of the file."""
+    others = sorted((op for op in explanation.core if op != explanation.stuck), key=lambda op: op.call)
+    return [Evidence(path, op.line, shortened(described(model, op))) for op in (explanation.stuck, *others)]

@@ -1,7 +1,8 @@
-"""Checks a model against a specification through a function of whole states, which is the kind of mapping that users write.
+"""Checks that a model refines a specification, given only a function from its global states to those of the specification.
 
-Each step of the model must leave the mapped state as it is, or change it as a few actions do. Then each reachable state of the
-model maps to a reachable state of the specification, and so has its invariants.
+This is the kind of refinement mapping that users write. Unlike the built-in ones (maps.py), it need not name any actions: they
+are found by a small search. Each step of the model must leave the mapped state as it is, or change it as a few actions do. Then
+each reachable state of the model maps to a reachable state of the specification, and so satisfies its invariants.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ from kubeproof.models.logic.specification import Specification
 from kubeproof.models.logic.structures import Structure
 
 ACTIONS_MAX = 3
-"""One step of the model may be so many actions."""
+"""The maximum number of actions that may explain one step of the model."""
 
 
 class StateMapping(NamedTuple):
@@ -55,27 +56,27 @@ def compare(mapping: StateMapping, model: Model, limits: Limits) -> Comparison:
     """Check the first state, and all steps within the bounds, breadth first. Raises LimitReached."""
     spec = mapping.specification
     explainer = Explainer(spec, limits)
-    found = Comparison(actions=Counter(dict.fromkeys(spec.actions, 0)))
+    comparison = Comparison(actions=Counter(dict.fromkeys(spec.actions, 0)))
     first = first_state(model)
-    found.problem = _check_start(spec, mapping.abstract(first))
+    comparison.problem = _check_start(spec, mapping.abstract(first))
     parents: dict[GlobalState, tuple[GlobalState, ModelAction] | None] = {first: None}
     todo = deque([first])
-    while todo and not found.problem:
+    while todo and not comparison.problem:
         limits.check()
         state = todo.popleft()
         before = mapping.abstract(state)
         for action, reached in successors(model, state):
-            found.steps += 1
+            comparison.steps += 1
             later = mapping.abstract(reached)
             if (names := explainer.explain(before, later)) is None:
-                found.problem = explainer.describe_refusal(before, later)
-                found.way = [*_trace_back(parents, state), (action, reached)]
+                comparison.problem = explainer.describe_refusal(before, later)
+                comparison.way = [*_trace_back(parents, state), (action, reached)]
                 break
-            found.actions.update(set(names))
+            comparison.actions.update(set(names))
             if reached not in parents:
                 parents[reached] = state, action
                 todo.append(reached)
-    return found
+    return comparison
 
 
 def _check_start(spec: Specification, state: Structure) -> str:
@@ -88,11 +89,11 @@ def _check_start(spec: Specification, state: Structure) -> str:
 
 
 def _trace_back(parents: dict[GlobalState, tuple[GlobalState, ModelAction] | None], state: GlobalState) -> Way:
-    way = []
+    path = []
     while (parent := parents[state]) is not None:
-        way.append((parent[1], state))
+        path.append((parent[1], state))
         state = parent[0]
-    return way[::-1]
+    return path[::-1]
 
 
 class Explainer:
@@ -144,7 +145,8 @@ class Explainer:
         """Yield each action with all arguments. A number is tried if it is a value in either state, or the change of one."""
         for action in self._spec.actions.values():
             choices = [
-                _list_numbers(state, later) if each.sort is Real else state.universes[each.sort] for each in action.parameters
+                _list_numbers(state, later) if parameter.sort is Real else state.universes[parameter.sort]
+                for parameter in action.parameters
             ]
             for elements in product(*choices):
                 yield action, dict(zip(action.parameters, elements, strict=True))

@@ -1,7 +1,11 @@
-"""Workers on the machines of a ray cluster. This is the only module that imports ray, and only when a cluster is asked for.
+"""Runs workers as actors on the machines of a ray cluster, for the option `--ray`.
 
-Each machine needs the same version of kubeproof. Workers read files under the same names as this process, so that those to be
-checked must be in a folder that all machines share. Files that a worker writes for people come back with its result.
+`Cluster` is a pool for independent tasks (pool.py), and can also start a team of stateful workers (team.py). This is the only
+module that imports ray, and only when a cluster is requested.
+
+Each machine needs the same version of kubeproof. Workers read files under the same names as this process, so the input must be
+in a folder that all machines share. Files that a worker writes for the user, such as counterexamples, come back with its
+result.
 """
 
 from __future__ import annotations
@@ -69,14 +73,14 @@ def _first_line(error: Exception) -> str:
 
 
 class Place(NamedTuple):
-    """What the process of a worker has in common with this one: folders, and the version of the program."""
+    """What a worker must share with the main process: the working and temporary folders, and the digest of the code."""
 
     current: str
     temporary: str
     program: str
 
     def prepare(self) -> None:
-        """Make this process like the one that has sent the place. Raises InvalidInput if it runs another program."""
+        """Adopt this environment in a worker. Raises InvalidInput if the worker runs another version of kubeproof."""
         if program_digest(SOURCES) != self.program:
             raise InvalidInput(OPTION, None, f"expected the same version of kubeproof on {socket.gethostname()} as here")
         if Path(self.current).is_dir():
@@ -84,7 +88,7 @@ class Place(NamedTuple):
 
 
 class Cluster(Pool["Actor"]):
-    """The processors of a cluster, one for each worker. As machines come and go, a lost task is given to another worker once."""
+    """A pool with one worker per processor of the cluster. As machines come and go, a lost task is retried once."""
 
     attempts = 2
 
@@ -108,7 +112,7 @@ class Cluster(Pool["Actor"]):
         """Wait for the results of the workers."""
         by_result = {worker.result: worker for worker in workers}
         done, _ = self._ray.wait([*by_result], timeout=0.5)
-        return [by_result[each] for each in done]
+        return [by_result[result] for result in done]
 
 
 class Actor:
@@ -143,15 +147,15 @@ class Actor:
 
 
 class _Serving:
-    """The actor's side."""
+    """The remote side of an `Actor`."""
 
-    def __init__(self, work: Callable[[Any], Any], place: Place) -> None:
+    def __init__(self, work: Callable[[Any], Any], environment: Place) -> None:
         self._work = work
-        self._place = place
+        self._place = environment
         self._is_prepared = False
 
     def do(self, task: Any) -> tuple[Any, Mapping[str, bytes]]:
-        """The result of a task or its exception, and the files that it has written to the folder for temporary ones."""
+        """Run a task. Returns its result or exception, and the files that it has written to the temporary folder."""
         folder = Path(self._place.temporary, f"kubeproof-{uuid4().hex}")
         try:
             if not self._is_prepared:
@@ -170,11 +174,11 @@ class _Serving:
 class Gathered:
     """A team of actors. Results go from one to another through the object store of ray."""
 
-    def __init__(self, ray: Any, size: int, make: Callable[[int], Member], place: Place) -> None:
+    def __init__(self, ray: Any, size: int, make: Callable[[int], Member], environment: Place) -> None:
         self.size = size
         self._ray = ray
         remote = ray.remote(_Keeping).options(num_cpus=1)
-        self._handles = [remote.remote(make, number, place) for number in range(size)]
+        self._handles = [remote.remote(make, number, environment) for number in range(size)]
 
     def share(self, value: Any) -> Any:
         """Put a value into the object store."""
@@ -182,8 +186,8 @@ class Gathered:
 
     def call(self, member: int, method: str, *arguments: Any, results: int = 1) -> list[Any]:
         """Call an actor."""
-        found = self._handles[member].call.options(num_returns=results).remote(method, *arguments)
-        return [found] if results == 1 else found
+        references = self._handles[member].call.options(num_returns=results).remote(method, *arguments)
+        return [references] if results == 1 else references
 
     def fetch(self, references: Sequence[Any], check: Callable[[], None]) -> list[Any]:
         """Get results from the object store."""
@@ -205,12 +209,12 @@ class Gathered:
 
 
 class _Keeping:
-    """The actor's side of a team."""
+    """The remote side of one member of a team."""
 
-    def __init__(self, make: Callable[[int], Member], number: int, place: Place) -> None:
+    def __init__(self, make: Callable[[int], Member], number: int, environment: Place) -> None:
         self._make = make
         self._number = number
-        self._place = place
+        self._place = environment
         self._member: Member = None
 
     def call(self, method: str, *arguments: Any) -> Any:

@@ -1,4 +1,8 @@
-"""Lets a forked process consume items, in their order, while this one produces the next."""
+"""A two-stage pipeline: a forked process consumes a stream of items, in order, while this process produces the next ones.
+
+It uses a second core for work that cannot be split into independent tasks, such as checking rules along one log. Items are sent
+in batches, of which only one is in flight, so a slow consumer holds back the producer.
+"""
 
 from __future__ import annotations
 
@@ -16,11 +20,11 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 BATCH = 50
-"""So many items are sent at a time."""
+"""The number of items that are sent together."""
 
 
 class Consumer(Protocol[T_contra, R_co]):
-    """Takes items, and says nothing before it has all of them."""
+    """Processes items one by one, and has a result only at the end."""
 
     def take(self, item: T_contra, /) -> None:
         """Take the next item."""

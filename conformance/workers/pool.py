@@ -1,4 +1,9 @@
-"""Gives tasks to workers as they become free. Processes and actors of a cluster differ only in how they are started."""
+"""The scheduling loop of a worker pool: it gives each worker the next task as soon as that worker is free.
+
+Tasks are drawn lazily, and the caller's limits are checked twice a second. If a worker dies, for example for lack of memory,
+the others still finish their tasks. Forked processes (processes.py) and actors of a ray cluster (cluster.py) share this loop,
+and differ only in how they are started and awaited.
+"""
 
 from __future__ import annotations
 
@@ -49,7 +54,7 @@ class Pool(ABC, Generic[W]):
         """Return the workers that have a result or are lost. It waits for half a second at most, so that limits are checked."""
 
     def over(self, work: Callable[[T], R], tasks: Iterable[T], check: Callable[[], None]) -> Iterator[R]:
-        """Do the tasks as `Executor.over` says."""
+        """Run the tasks as `Executor` describes."""
         waiting = iter(tasks)
         numbers = count(1)
         busy: dict[W, tuple[T, int]] = {}

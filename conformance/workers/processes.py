@@ -1,4 +1,9 @@
-"""Local worker processes. They are forked and inherit the parent's data, so only tasks and results are sent."""
+"""A pool of forked worker processes on this machine, with which commands use several cores.
+
+Workers inherit the parent's data, so the function need not be picklable, and only tasks and results are sent through pipes.
+They exit with the parent, and one that is killed is reported with the reason. `map_in_order` also keeps the order of the tasks,
+with a bounded backlog.
+"""
 
 from __future__ import annotations
 
@@ -20,11 +25,11 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 AHEAD = 3
-"""For each process, so many tasks may be in flight or wait for an earlier one."""
+"""The number of tasks per process that may be in flight, or wait for an earlier one."""
 
 
 def processes(count: int) -> Executor:
-    """Up to this many processes. A single one is this process itself, and where processes cannot be forked it is the only one."""
+    """Return an executor with up to this many processes. For a count of 1, or if forking is impossible, it uses only this one."""
     # Workers are daemons, which multiprocessing allows no children.
     can_fork = "fork" in get_all_start_methods() and not current_process().daemon
     return Processes(count) if count > 1 and can_fork else InProcess()
@@ -77,7 +82,7 @@ class Process:
 
     def send(self, task: Any) -> None:
         """Send a task."""
-        with suppress(BrokenPipeError):  # the process has ended, which the next `receive` shows
+        with suppress(BrokenPipeError):  # The process has exited, which the next `receive` reports.
             self.connection.send(task)
 
     def receive(self) -> Any:
@@ -99,13 +104,15 @@ class Process:
         self._process.join()
 
     def _end(self) -> str:
-        """Wait for the end of a process that has closed its pipe, and describe it."""
+        """Wait for a process that has closed its pipe, and describe how it has exited."""
         self._process.join()
         name = self._process.name
         code = self._process.exitcode or 0
         if code == -signal.SIGKILL:
             return f"{name} was killed by SIGKILL, which the kernel sends when memory runs out"
-        return f"{name} " + (f"was killed by {signal.Signals(-code).name}" if code < 0 else f"exited with code {code}")
+        if code < 0:
+            return f"{name} was killed by {signal.Signals(-code).name}"
+        return f"{name} exited with code {code}"
 
 
 class Processes(Pool[Process]):
@@ -138,8 +145,8 @@ def _serve(work: Callable[[Any], Any], connection: Connection, inherited: Iterab
     """
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl+C reaches the parent too, which ends its workers
     exit_with_parent()
-    for each in inherited:
-        each.close()
+    for pipe in inherited:
+        pipe.close()
     with suppress(EOFError, ConnectionError):  # a parent that is killed with unread results resets the connection
         while True:
             task = connection.recv()

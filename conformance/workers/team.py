@@ -1,4 +1,9 @@
-"""Workers that keep an object each, and call its methods. Results stay with them until they are fetched or passed on."""
+"""The interface to a group of stateful workers (actors), on which the distributed search runs (explore/distributed).
+
+Each worker holds one object, whose methods are called by name. A call returns references instead of values, and these can be
+arguments of further calls. So large results go from worker to worker without passing through the coordinator. cluster.py
+implements this with ray, and `InThisProcess` with plain objects.
+"""
 
 from __future__ import annotations
 
@@ -24,11 +29,11 @@ class Team(Protocol):
         """Wait for results, and call `check` twice a second. Raises WorkerLost if a member is lost, and what a method raises."""
 
     def end(self) -> None:
-        """End all workers, whatever they do."""
+        """Terminate all workers, even in the middle of a call."""
 
 
 Gather = Callable[[Callable[[int], Member]], Team]
-"""Makes a team. The argument makes the object of each member, by its number, where the member is."""
+"""Starts a team. Its argument is called in each worker with the worker's number, and creates the object there."""
 
 
 class InThisProcess:

@@ -1,6 +1,8 @@
-"""Compares the members of a cluster by what `etcdctl endpoint status -w json` and `etcdctl endpoint hashkv -w json` print.
+"""Detects diverged members of a real etcd cluster, from the output of `etcdctl endpoint status` and `hashkv` with `-w json`.
 
-etcdctl requests one member after the other, so only those that were at the same point can be compared (etcd#19701).
+`kubeproof check` requires that members with the same applied index have the same revision, and that members with the same
+revision and compaction have the same hash. etcdctl queries one member after the other, so only those that were at the same
+point can be compared (etcd#19701). The result names the others.
 """
 
 from __future__ import annotations
@@ -69,33 +71,33 @@ def judge_members(path: str, blocks: Iterator[bytes]) -> Judged:
     """Compare the members of each cluster. Raises InvalidInput."""
     observations = [*_observations(path, b"".join(blocks).decode(errors="replace"))]
     groups: defaultdict[Hashable, list[_Observation]] = defaultdict(list)
-    for each in observations:
-        groups[each.promise, each.cluster, each.point, each.sample].append(each)
+    for observation in observations:
+        groups[observation.promise, observation.cluster, observation.point, observation.sample].append(observation)
     properties: dict[str, Verdict] = {}
     violations = []
-    alone = dict.fromkeys((each.promise, each.member) for each in observations)
+    uncompared = dict.fromkeys((observation.promise, observation.member) for observation in observations)
     for first, *others in groups.values():
-        if any(each.member != first.member for each in others):
+        if any(observation.member != first.member for observation in others):
             properties.setdefault(first.promise, Verdict.HOLDS)
-            for each in (first, *others):
-                alone.pop((each.promise, each.member), None)
-        if any(each.value != first.value for each in others):
+            for observation in (first, *others):
+                uncompared.pop((observation.promise, observation.member), None)
+        if any(observation.value != first.value for observation in others):
             properties[first.promise] = Verdict.VIOLATED
             violations.append(_divergence([first, *others]))
-    names = dict.fromkeys(str(member) for promise, member in alone if promise in properties)
+    names = dict.fromkeys(str(member) for guarantee, member in uncompared if guarantee in properties)
     remark = shortened(f"not compared with another member: {', '.join(names)}") if names else ""
-    not_judged = {name: lacking for name, lacking in LACKING.items() if name not in properties}
-    return Judged(len(observations), properties, violations, remark=remark, not_judged=not_judged)
+    unchecked = {name: lacking for name, lacking in LACKING.items() if name not in properties}
+    return Judged(len(observations), properties, violations, remark=remark, not_judged=unchecked)
 
 
 def _divergence(group: list[_Observation]) -> Violation:
-    """The violation, which starts with the member whose value is the rarest."""
-    counts = Counter(each.value for each in group)
-    ordered = sorted(group, key=lambda each: counts[each.value])
+    """Return the violation for a group that disagrees. It starts with the member whose value is the rarest."""
+    counts = Counter(observation.value for observation in group)
+    ordered = sorted(group, key=lambda observation: counts[observation.value])
     odd = ordered[0]
-    usual = next(each for each in reversed(ordered) if each.value != ordered[0].value)
+    usual = next(observation for observation in reversed(ordered) if observation.value != ordered[0].value)
     reason = f"members have diverged: at {odd.point}, {odd.member} has {odd.value}, but {usual.member} has {usual.value}"
-    return Violation(odd.promise, reason, [each.evidence for each in ordered])
+    return Violation(odd.promise, reason, [observation.evidence for observation in ordered])
 
 
 def _observations(path: str, text: str) -> Iterator[_Observation]:
@@ -110,7 +112,7 @@ def _observations(path: str, text: str) -> Iterator[_Observation]:
         if isinstance(response, _Status):
             if not response.applied:
                 raise InvalidInput(path, line, "Status.raftAppliedIndex: expected an index (etcd 3.4 or later), got none")
-            promise = SAME_REVISION
+            guarantee = SAME_REVISION
             point = f"applied index {response.applied}"
             value = f"revision {header.revision}"
             sample = 0
@@ -118,15 +120,15 @@ def _observations(path: str, text: str) -> Iterator[_Observation]:
             # Older servers do not say which revision they have hashed, and each call of etcdctl may have another --rev.
             hashed[member] += 1
             point = f"revision {response.hash_revision or header.revision} (compacted at {max(0, response.compact_revision)})"
-            promise = SAME_HASH
+            guarantee = SAME_HASH
             value = f"hash {response.hash}"
             sample = 0 if response.hash_revision else hashed[member]
         evidence = Evidence(path, line, shortened(f"{member} has {value} at {point}"))
-        yield _Observation(promise, header.cluster_id, member, point, value, evidence, sample)
+        yield _Observation(guarantee, header.cluster_id, member, point, value, evidence, sample)
 
 
 def _items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
-    """The items of all arrays and objects, each with the line on which its value starts. etcdctl's log is skipped."""
+    """Yield the items of all JSON arrays and objects, each with the line on which its value starts."""
     decode = json.JSONDecoder().raw_decode
     at = 0
     line = 1
@@ -134,8 +136,11 @@ def _items(path: str, text: str) -> Iterator[tuple[int, _Item]]:
         line += text.count("\n", at, found.end())
         try:
             value, at = decode(text, found.end())
-            items: list[Any] = value if isinstance(value, list) else [] if "level" in value else [value]
-            yield from ((line, msgspec.convert(each, _Item, strict=False)) for each in items)
+            if isinstance(value, dict) and "level" in value:
+                value = []  # This is a line of etcdctl's own log.
+            items: list[Any] = value if isinstance(value, list) else [value]
+            for item in items:
+                yield line, msgspec.convert(item, _Item, strict=False)
         except json.JSONDecodeError as error:
             raise InvalidInput(path, error.lineno, f"expected the JSON of etcdctl endpoint: {error.msg}") from error
         except msgspec.ValidationError as error:

@@ -1,4 +1,8 @@
-"""The verdict on the entries of a history, and on a store with several histories."""
+"""Checks the linearizability of a Jepsen history, or of all histories in a store folder, for `kubeproof check`.
+
+It chooses the sequential model (register, lock, transactions and so on) unless the user has named one, pairs the entries into
+operations (entries.py), and runs the checker of conformance/histories.
+"""
 
 from __future__ import annotations
 
@@ -22,21 +26,25 @@ ISOLATION = "transactions were checked for strict serializability; for weaker is
 
 
 def judge_entries(path: str, entries: Iterable[Entry], model: Model | None, limits: Limits) -> Judged:
-    """Judge a history by the model, or by the one that its operations suggest."""
-    found = list(entries)
-    if model is None and is_versioned(found):
+    """Check a history against the model, or if that is None, against the one that its operations suggest."""
+    all_entries = list(entries)
+    if model is None and is_versioned(all_entries):
         model = MODELS["versioned-register"]
     has_versions = model is MODELS["versioned-register"]
     is_custom = model is not None and model not in MODELS.values()
     history = operations_of(
-        path, with_versions(path, found) if has_versions else found, is_custom=is_custom, has_versions=has_versions
+        path, with_versions(path, all_entries) if has_versions else all_entries, is_custom=is_custom, has_versions=has_versions
     )
     if not history:
         raise InvalidInput(path, None, "expected an operation of a client that did not fail (:fail), found none")
     if model is None:
-        model = model_of(path, history, found)
-    elif not is_custom and (wrong := next((each for each in history if not model.takes(each.request, each.answer)), None)):
-        raise InvalidInput(path, wrong.line, f"expected an operation of the model, got {found[int(wrong.call)]}")
+        model = model_of(path, history, all_entries)
+    elif not is_custom:
+        for operation in history:
+            if not model.takes(operation.request, operation.answer):
+                raise InvalidInput(
+                    path, operation.line, f"expected an operation of the model, got {all_entries[int(operation.call)]}"
+                )
     result = judged(path, model, history, limits)
     if model is not MODELS["transactions"] or not result.properties:
         return result
@@ -45,7 +53,7 @@ def judge_entries(path: str, entries: Iterable[Entry], model: Model | None, limi
 
 
 def judge_store(folder: Path, model: Model | None, limits: Limits) -> Judged:
-    """Judge each history of a folder. The result is that of the first violated one, or else of the first that is left open."""
+    """Check each history of a folder. The result is that of the first violated one, or else of the first undecided one."""
     results: dict[Path, Judged] = {}
     for path in (histories := histories_in(folder)):
         read = json_entries if ".json" in path.suffixes else edn_entries
@@ -53,13 +61,13 @@ def judge_store(folder: Path, model: Model | None, limits: Limits) -> Judged:
         results[path] = judge_entries(str(path), entries, model, limits)
         if results[path].violations:
             break
-    path, worst = min(results.items(), key=lambda each: (not each[1].violations, _holds(each[1])))
+    path, worst = min(results.items(), key=lambda item: (not item[1].violations, _holds(item[1])))
     if _holds(worst):
         checked = str(path.relative_to(folder)) if len(results) == 1 else f"{len(results)} histories"
-        remarks = [f"checked {checked}", *dict.fromkeys(each.remark for each in results.values())]
+        remarks = [f"checked {checked}", *dict.fromkeys(result.remark for result in results.values())]
     else:
         remarks = [f"in {path.relative_to(folder)}", worst.remark]
-    events = sum(each.events for each in results.values())
+    events = sum(result.events for result in results.values())
     return worst._replace(events=events, remark="; ".join(filter(None, remarks)), files=[*map(str, histories)])
 
 

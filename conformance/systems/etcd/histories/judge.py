@@ -1,4 +1,9 @@
-"""Judges what clients recorded of a store: a verdict for each promise of etcd, whatever the others are."""
+"""The entry point for checking a client history of etcd: it gives a separate verdict for each of etcd's guarantees.
+
+It first checks linearizability (linearizable.py), and reconstructs the state of the store at every revision (timeline.py). The
+other guarantees are then checked against that (promises.py), even if one is already violated. A guarantee that nothing in the
+history could have violated is reported as not checked (subjects.py). `kubeproof check` and the simulation of etcd call this.
+"""
 
 from __future__ import annotations
 
@@ -24,94 +29,98 @@ from kubeproof.conformance.systems.etcd.histories.timeline import continued, see
 from kubeproof.conformance.systems.etcd.histories.watches import Known
 
 MOST_VIOLATIONS = 1_000
-"""Of each property."""
+"""The maximum number of reported violations of each property."""
 MOST_OF_PREFIX = 1_000
-"""Operations before a conflict that are in the result, the last ones."""
+"""The maximum number of operations before a conflict that the result lists."""
 
 
 def judge(recording: Recording, limits: Limits) -> Judged:
-    """Judge a recording. Raises InvalidInput if it does not show the store from its beginning on."""
+    """Check a history. Raises InvalidInput if it does not cover the store from its start."""
     _require_beginning(recording)
-    seen = seen_by_watches(recording.watches)
-    found = linearizable.judge(recording.operations, seen, recording.begin, limits)
+    evidence = seen_by_watches(recording.watches)
+    linearizability = linearizable.judge(recording.operations, evidence, recording.begin, limits)
     explanation = None
-    if found.conflict is not None:
-        explanation = explain(found.conflict, recording.operations, limits, can_expire=bool(recording.begin.expiring))
-    unanswered = {each.place // 2 for each in found.order if each.changes and each.operation.end == NEVER}
-    timeline = recording.log or continued(found.order, seen, recording.watches)
-    expired = [*find_expiries(found.order, timeline)] if recording.renewals else []
-    uncertain = keys_of_other_writers(recording) if found.order and timeline.guessed_between(1, NEVER) else None
-    known = Known(timeline, recording.unique_revisions, expired, unanswered, recording.compacted, uncertain, found.order)
-    responses = sum(len(each.responses or ()) for each in recording.watches)
+    if linearizability.conflict is not None:
+        explanation = explain(linearizability.conflict, recording.operations, limits, can_expire=bool(recording.begin.expiring))
+    unanswered = {entry.place // 2 for entry in linearizability.order if entry.changes and entry.operation.end == NEVER}
+    timeline = recording.log or continued(linearizability.order, evidence, recording.watches)
+    expired = [*find_expiries(linearizability.order, timeline)] if recording.renewals else []
+    uncertain = keys_of_other_writers(recording) if linearizability.order and timeline.guessed_between(1, NEVER) else None
+    known = Known(
+        timeline, recording.unique_revisions, expired, unanswered, recording.compacted, uncertain, linearizability.order
+    )
+    responses = sum(len(watch.responses or ()) for watch in recording.watches)
     events = len(recording.operations) + len(recording.stale_reads) + responses
-    return judged(recording, found, explanation, known, shown_by(recording, known), limits)._replace(events=events)
+    return judged(recording, linearizability, explanation, known, shown_by(recording, known), limits)._replace(events=events)
 
 
 def judged(
     recording: Recording,
-    found: linearizable.Linearizability,
+    linearizability: linearizable.Linearizability,
     explanation: Explanation | None,
     known: Known,
-    shown: Shown,
+    coverage: Shown,
     limits: Limits,
 ) -> Judged:
-    """The verdict on each promise. One that nothing in the recording could have broken is not judged."""
-    is_ordered = found.verdict is Verdict.HOLDS
-    lacking = lacking_in(recording, shown, is_ordered=is_ordered)
-    # A legal order has monotone revisions. Without one, causality would blame correct responses for a wrong answer.
+    """Check the other guarantees, given the result for linearizability, and return the verdicts of all."""
+    is_ordered = linearizability.verdict is Verdict.HOLDS
+    lacking = lacking_in(recording, coverage, is_ordered=is_ordered)
+    # A legal order has monotone revisions. Without one, causality would blame correct responses for a wrong one.
     skipped = {*recording.lacking, *recording.confirmed, "revision_monotone" if is_ordered else CAUSAL}
-    if not shown.past_reads:
+    if not coverage.past_reads:
         skipped.add("serializable_revision")
-    properties = {LINEARIZABLE: found.verdict}
-    not_judged = {}
+    properties = {LINEARIZABLE: linearizability.verdict}
+    unchecked = {}
     if is_ordered and LINEARIZABLE in lacking:
         properties = {}
-        not_judged = {LINEARIZABLE: lacking[LINEARIZABLE]}
+        unchecked = {LINEARIZABLE: lacking[LINEARIZABLE]}
     violations = []
     details = CheckDetails()
-    if found.conflict is not None and explanation is not None:
-        violations.append(_conflict(recording, found.conflict, explanation.core))
-        details.core = [_shown(recording, each) for each in explanation.core]
-        details.legal_prefix = [described(each) for each in explanation.prefix[-MOST_OF_PREFIX:]]
-    for name in (each for each in SUBJECTS if each != LINEARIZABLE):
+    if linearizability.conflict is not None and explanation is not None:
+        violations.append(_conflict(recording, linearizability.conflict, explanation.core))
+        details.core = [_shown(recording, operation) for operation in explanation.core]
+        details.legal_prefix = [described(operation) for operation in explanation.prefix[-MOST_OF_PREFIX:]]
+    for name in SUBJECTS:
+        if name == LINEARIZABLE:
+            continue
         limits.check()
         checked = PROMISES[name](recording, known) if name in PROMISES and name not in skipped else ()
         broken = [*islice(chain(recording.compared.get(name, ()), checked), MOST_VIOLATIONS)]
         if not broken and name in lacking:
-            not_judged[name] = lacking[name]
+            unchecked[name] = lacking[name]
             continue
         properties[name] = Verdict.VIOLATED if broken else Verdict.HOLDS
-        violations += [Violation(name, each.reason, [Evidence(*recording.place(each.item), each.reason)]) for each in broken]
-    remark = "; ".join(filter(None, (found.limit, recording.remark)))
-    return Judged(0, properties, violations, remark=remark, details=details, not_judged=not_judged)
+        violations += [Violation(name, reason, [Evidence(*recording.place(item), reason)]) for item, reason in broken]
+    remark = "; ".join(filter(None, (linearizability.limit, recording.remark)))
+    return Judged(0, properties, violations, remark=remark, details=details, not_judged=unchecked)
 
 
 def _require_beginning(recording: Recording) -> None:
-    """Raise InvalidInput if the first answers are of a store that others have written before."""
-    answered = [each for each in recording.operations if each.end != NEVER and each.answer.revision > 0]
+    """Raise InvalidInput if the first revision is too high for the recorded requests to have reached it."""
+    answered = [op for op in recording.operations if op.end != NEVER and op.answer.revision > 0]
     unknown = len(recording.operations) - len(answered)
     if answered and not recording.begin.is_shared:
-        lowest = min(each.answer.revision for each in answered)
-        first = min((each for each in answered if each.answer.revision == lowest), key=rank)
-        if first.answer.revision - (rank(first) != READS) > recording.begin.revision + unknown:
+        lowest = min(op.answer.revision for op in answered)
+        first = min((op for op in answered if op.answer.revision == lowest), key=rank)
+        revision_before = lowest if rank(first) == READS else lowest - 1
+        if revision_before > recording.begin.revision + unknown:
             path, line = recording.place(first)
             raise InvalidInput(path, line, f"expected a history of a new store, its first revision is {first.answer.revision}")
 
 
 def _conflict(recording: Recording, conflict: Conflict, core: Sequence[Operation]) -> Violation:
-    """The violation, with the operation that has no place, the one that excludes it, and what else is needed for that."""
-    others = (
-        [conflict.other]
-        if conflict.other
-        else [each for each in recording.operations if each.answer.revision == conflict.revision and rank(each) == WRITES]
-    )
-    shown = {id(each): each for each in (conflict.operation, *others[:1], *reversed(core))}
-    evidence = [Evidence(*recording.place(each), described(each)) for each in shown.values()]
+    """Return the violation, whose evidence is the wrong operation, the one that excludes it, and the rest of the core."""
+    if conflict.other:
+        others = [conflict.other]
+    else:
+        others = [op for op in recording.operations if op.answer.revision == conflict.revision and rank(op) == WRITES]
+    involved = {id(op): op for op in (conflict.operation, *others[:1], *reversed(core))}
+    evidence = [Evidence(*recording.place(op), described(op)) for op in involved.values()]
     return Violation(LINEARIZABLE, shortened(f"{described(conflict.operation)}: {conflict}"), evidence)
 
 
 def _shown(recording: Recording, operation: Operation) -> ClientOperation:
-    """An operation with its time, for results."""
+    """Return an operation with its times, for the details of a result."""
     text = shortened(described(operation))
     line = recording.place(operation)[1]
     return ClientOperation(str(operation.client), text, operation.call, operation.end, line)

@@ -1,4 +1,9 @@
-"""Random Runs of a cluster of etcd: clients work while faults happen, then all faults end, and the members have to agree."""
+"""The entry point of `kubeproof simulate etcd`: runs a cluster of the reference etcd under random faults, and checks it.
+
+Time is simulated, and one seed determines everything. A leader is elected; clients, watchers and an administrator are active
+while faults happen; then all faults end, and the cluster converges. Finally the clients' history is checked like a real one
+(../histories), and the members are compared (rest.py).
+"""
 
 from __future__ import annotations
 
@@ -34,27 +39,34 @@ from kubeproof.impl.store.watch import WatchOptions
 
 CLIENTS = 4
 HOLDERS = 10
-ELECTED_S, FAULTS_S = 5, 60
-"""The time in which a leader is elected, and that in which faults happen."""
+ELECTED_S = 5
+"""The time in which the first leader is elected."""
+FAULTS_S = 60
+"""The time during which faults happen."""
 REST_S = 15 + 2 * TTL_S[1]
 """The time after the last fault: requests end, and leases expire, which a new leader may have extended."""
-FAULT_EVERY_S, FAULT_LASTS_S = 4.0, (1, 8)
-"""The mean time between two faults, and that until the end of one."""
+FAULT_EVERY_S = 4.0
+"""The mean time between two faults."""
+FAULT_LASTS_S = 1, 8
+"""The range of durations of a fault."""
 LEADER_PAUSE_S = 5, 11
-"""The time for which a leader stands still: the others elect a new one in less."""
+"""The range of times for which a leader is paused. The others elect a new one in less."""
 STORE = StoreOptions(
     election_timeout_ms=ELECTION_TIMEOUT_MS,
     checkpoint_interval_ms=3500,
     compaction_batch_limit=2,
     watch=WatchOptions(channel_limit=8),
 )
-"""Leases have checkpoints, later than a new leader extends them. Compactions take several steps, between which members may crash.
-Few responses wait for a watcher that reads late."""
+"""Options that make rare cases frequent.
+
+Leases have checkpoints, at a longer interval than a new leader adds to them. Compactions take several steps, between which
+members may crash. Only few responses are buffered for a slow watcher.
+"""
 QUOTA_BYTES = 30_000
-"""Members run out of space if nobody compacts and defragments them for a while."""
+"""Members run out of space unless they are compacted and defragmented from time to time."""
 ANSWERED_S = 2
 ALWAYS_CHECKED = "members_run", "members_agree", "leases_end", "progress_reported"
-"""The properties of the members at rest."""
+"""The properties that are checked on the converged members."""
 LACKING = {
     "quota_kept": "no client has got a response during the alarm NOSPACE",
     "lease_runs_down": "no client has read the time to live of a lease",
@@ -78,7 +90,7 @@ def simulate(
 
 
 def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object] | None:
-    """A function that writes the Run with these options again. None if the simulator did not write it. Raises InvalidInput."""
+    """Return a function that writes the Run with these options again, or None for another Run. Raises InvalidInput."""
     if options.get("simulation") != "etcd":
         return None
     plan = plan_from(options)
@@ -113,39 +125,39 @@ class _Simulation:
         self._faults = Faults(self._cluster, plan.faults, FAULT_EVERY_S, self._happened, lasts=_lasts)
 
     def run(self) -> Outcome:
-        """All phases, then the verdict on what clients have seen."""
+        """Run all phases, and then check the clients' history and the members."""
         try:
             self._pass(ELECTED_S)
             watchers = self._work()
             if panics := [*ended(self._cluster.etcd)]:
                 return self._violated(panics)
-            judged = judge(read_run("", iter([bytes(self._lines.written)])), self._limits)
+            checked = judge(read_run("", iter([bytes(self._lines.written)])), self._limits)
         except LimitReached as limit:
             return Outcome(Verdict.UNKNOWN, None, str(limit), self._details())
-        seen = [(each.property, each.reason) for each in judged.violations]
-        lacking = {**judged.not_judged, **{name: why for name, why in LACKING.items() if name not in self._members.checked}}
+        in_history = [(violation.property, violation.reason) for violation in checked.violations]
+        lacking = {**checked.not_judged, **{name: why for name, why in LACKING.items() if name not in self._members.checked}}
         lacking = {name: why for name, why in lacking.items() if name not in ALWAYS_CHECKED}
-        held = [name for name, verdict in judged.properties.items() if verdict is Verdict.HOLDS and name not in ALWAYS_CHECKED]
+        held = [name for name, verdict in checked.properties.items() if verdict is Verdict.HOLDS and name not in ALWAYS_CHECKED]
         held += [name for name in (*ALWAYS_CHECKED, *LACKING) if name not in lacking]
-        if violations := [*seen, *self._members.broken, *problems(self._cluster.etcd, watchers)]:
+        if violations := [*in_history, *self._members.broken, *problems(self._cluster.etcd, watchers)]:
             return self._violated(violations, held, lacking)
-        unknown = [name for name, verdict in judged.properties.items() if verdict is Verdict.UNKNOWN]
-        details = self._details() | judged_as(held, (), lacking | dict.fromkeys(unknown, judged.remark))
+        unknown = [name for name, verdict in checked.properties.items() if verdict is Verdict.UNKNOWN]
+        details = self._details() | judged_as(held, (), lacking | dict.fromkeys(unknown, checked.remark))
         if unknown:
-            return Outcome(Verdict.UNKNOWN, unknown[0], judged.remark, details)
+            return Outcome(Verdict.UNKNOWN, unknown[0], checked.remark, details)
         return Outcome(Verdict.HOLDS, None, "", details)
 
     def _violated(self, violations: list[Problem], held: Collection[str] = (), lacking: Mapping[str, str] = {}) -> Outcome:
-        """The first violation. The details name all properties that are violated."""
+        """Return the outcome with the first violation. Its details name all violated properties."""
         names = [*dict.fromkeys(name for name, _ in violations)]
         details = self._details() | judged_as(held, names, lacking)
         details.violated = names
         return Outcome(Verdict.VIOLATED, *violations[0], details)
 
     def _work(self) -> list[Watcher]:
-        """Let clients work while faults happen, then let everything come to rest."""
+        """Run the clients while faults happen, then stop both and let the cluster converge."""
         members = self._members
-        people: list[Client | Holder | Operator] = [
+        actors: list[Client | Holder | Operator] = [
             Operator(members),
             *(Client(members, number) for number in range(CLIENTS)),
             *(Holder(members, number, renews=number > 0) for number in range(HOLDERS)),
@@ -153,8 +165,8 @@ class _Simulation:
         watchers = [Watcher(members, number) for number in range(len(members.ports))]
         self._faults.start()
         self._pass(FAULTS_S)
-        for person in people:
-            person.is_calm = True
+        for actor in actors:
+            actor.is_calm = True
         self._faults.heal()
         self._pass(REST_S)
         for watcher in watchers:
@@ -179,14 +191,14 @@ def _lasts(fault: str) -> tuple[int, int]:
 
 
 class _Lines:
-    """Keeps a Run to judge it, and writes it to a file if there is one."""
+    """Keeps a Run in memory for the check, and also writes it to a file if there is one."""
 
     def __init__(self, file: LineSink | None) -> None:
         self.written = bytearray()
         self._file = file
 
     def write(self, line: bytearray) -> None:
-        """Take a line."""
+        """Append a line."""
         self.written += line
         if self._file:
             self._file.write(line)

@@ -1,7 +1,10 @@
-"""Replays recorded requests and watches on impl/store, and compares every answer.
+"""Replays the requests and watches that were recorded from a real etcd on the reference store, and compares every response.
 
-The reference has the version of the recorded server, with the bugs of its last release (bugs.as_released). So the answers must be
-those of such a server, also where etcd's documentation promises something else.
+This is the checker of the format `etcd-answers` in `kubeproof check`. It stops at the first difference. What a trace cannot
+determine is taken from it: the lease ids that the server chose, and times to live within a tolerance.
+
+The reference is configured as the version of the recorded server, with the bugs of its last release (bugs.as_released). So the
+responses must be those of such a server, even where etcd's documentation guarantees something else.
 """
 
 from __future__ import annotations
@@ -31,7 +34,7 @@ from kubeproof.impl.store.errors import CODE_NAMES
 from kubeproof.impl.store.requests import LeaseGrantRequest, LeaseTimeToLiveResponse, Request, Response
 
 UNAVAILABLE = 14
-"""gRPC's code if the connection ends before the answer."""
+"""gRPC's code for a connection that was closed before the response."""
 
 
 class AnswersProperty(NamedTuple):
@@ -45,7 +48,7 @@ SAME_ANSWERS = AnswersProperty("same_answers", "Every response is that of the re
 
 
 class OtherAnswer(Rejected):
-    """An answer differs from the reference's. `file` is set if `line` belongs to another file than the one that is judged."""
+    """A response differs from the reference's. `file` is set if `line` belongs to another file than the checked one."""
 
     def __init__(self, where: str, accepted: int, difference: Difference, file: str | None, line: int) -> None:
         super().__init__(SAME_ANSWERS.id, where)
@@ -59,11 +62,11 @@ class OtherAnswer(Rejected):
     @property
     def message(self) -> str:
         """One sentence for people."""
-        place = "" if self._file is None else f" at {self._file}:{self._line}"
-        return f"{self._where}{place}: {self._what}; the {self._accepted} responses before are the same"
+        location = "" if self._file is None else f" at {self._file}:{self._line}"
+        return f"{self._where}{location}: {self._what}; the {self._accepted} responses before are the same"
 
     def details(self, path: str) -> RejectionDetails:
-        """For the details of a result; `path` is the file that is judged."""
+        """Return the details of the result. `path` is the checked file."""
         file = path if self._file is None else self._file
         return RejectionDetails(
             line=self._line if self._file is None else None,
@@ -83,7 +86,7 @@ class CannotBeReplayed(CannotBeJudged):
 
 
 class AnswersChecker:
-    """Judges the lines of a recording, or cases, in order. `events` counts the equal answers."""
+    """Checks the lines of a trace, or cases, in order. `events` counts the equal responses."""
 
     assumptions = 0
 
@@ -102,11 +105,11 @@ class AnswersChecker:
         return () if self.not_judged() else (SAME_ANSWERS,)
 
     def not_judged(self) -> dict[str, str]:
-        """What a recording lacks in which the recorder has only waited."""
+        """Return the reason why nothing was checked, if the recorder has only waited."""
         return {SAME_ANSWERS.id: "no request with a response"} if self.events == self._idle_steps else {}
 
     def take(self, line: int, event: Event) -> None:
-        """Judge a line. Raises OtherAnswer, CannotBeReplayed."""
+        """Check a line. Raises OtherAnswer or CannotBeReplayed."""
         if isinstance(event, Case):
             self._take_case(line, event)
             return
@@ -129,7 +132,8 @@ class AnswersChecker:
         if mismatch is not None:
             self._replay.check_start(mismatch.step.where, mismatch.difference)
             raise OtherAnswer(mismatch.step.where, self.events, mismatch.difference, None, mismatch.step.line)
-        self._idle_steps += not event.got and not isinstance(event, recorded.Request)
+        if not event.got and not isinstance(event, recorded.Request):
+            self._idle_steps += 1
         self.events += 1
 
     def _compare_step(self, step: Step, event: recorded.Step) -> Mismatch | None:
@@ -179,13 +183,14 @@ class Replay:
         self.start = Start()
 
     def compare(self, exchange: Exchange, longest_s: int) -> Difference | None:
-        """Where the recorded answer differs from the reference's; None if it is equal. The recording took `longest_s` at most."""
+        """Send a recorded request, and return where the responses differ, if they do. The trace took at most `longest_s`."""
         if self.died:
             raise CannotBeReplayed("expected no request after the server has panicked")
         if (exchange.resp is None) == (exchange.err is None):
             raise CannotBeReplayed("expected either resp or err")
         try:
-            request, seen = request_of(exchange), response_of(exchange)
+            request = request_of(exchange)
+            got = response_of(exchange)
         except NotBytes as error:
             raise CannotBeReplayed(str(error)) from error
         except RecursionError as error:
@@ -200,17 +205,17 @@ class Replay:
         except StorePanic as panic:
             self.died = True
             return _of_death(str(panic), exchange.err)
-        difference = _compare(expected, seen, exchange.err, longest_s)
-        self.start.learn(difference is None, expected, seen, exchange.err, self.server.store.revision)
+        difference = _compare(expected, got, exchange.err, longest_s)
+        self.start.learn(difference is None, expected, got, exchange.err, self.server.store.revision)
         return difference
 
     def check_start(self, where: str, difference: Difference) -> None:
         """Raise CannotBeReplayed if a difference comes from a store that was not empty when the recording began."""
         if self.start.was_in_use:
-            field, expected, seen = difference
+            field, expected, got = difference
             raise CannotBeReplayed(
                 f"expected a trace that starts with an empty store, but {where} shows earlier use: "
-                f"{field}: expected {shortened(expected)}, got {shortened(seen)}"
+                f"{field}: expected {shortened(expected)}, got {shortened(got)}"
             )
 
 
@@ -229,7 +234,7 @@ def _called(step: recorded.Step) -> str:
 
 
 def _with_chosen_id(request: LeaseGrantRequest, exchange: LeaseGrant) -> Request:
-    """Take the id of a lease from the answer if the server could choose it."""
+    """Take the id of a lease from the response if the server was free to choose it."""
     if request.id == 0 and exchange.resp is not None and exchange.resp.id > 0:
         return request._replace(id=exchange.resp.id)
     return request
@@ -241,36 +246,36 @@ def _of_death(panic: str, err: Error | None) -> Difference | None:
     return Difference("err", f"code {UNAVAILABLE}: the server panics ({panic})", _status(err) if err else NOTHING)
 
 
-def _compare(expected: Response | StoreError, seen: Response | None, err: Error | None, longest_s: int) -> Difference | None:
+def _compare(expected: Response | StoreError, got: Response | None, err: Error | None, longest_s: int) -> Difference | None:
     if isinstance(expected, StoreError):
         if err is None:
             return Difference("err", _status(_error_of(expected)), NOTHING)
         return _compare_errors(_error_of(expected), err)
     if err is not None:
         return Difference("err", NOTHING, _status(err))
-    if isinstance(seen, LeaseTimeToLiveResponse):
-        seen = _at_the_same_time(expected, seen, longest_s)
-    return first_difference(expected, seen, "resp")
+    if isinstance(got, LeaseTimeToLiveResponse):
+        got = _at_the_same_time(expected, got, longest_s)
+    return first_difference(expected, got, "resp")
 
 
-def _at_the_same_time(expected: Response, seen: LeaseTimeToLiveResponse, longest_s: int) -> LeaseTimeToLiveResponse:
-    """Take the reference's time to live if the recorded one can belong to it: the recording has no times."""
-    if isinstance(expected, LeaseTimeToLiveResponse) and expected.ttl >= 0 and 0 <= expected.granted_ttl - seen.ttl <= longest_s:
-        return seen._replace(ttl=expected.ttl)
-    return seen
+def _at_the_same_time(expected: Response, got: LeaseTimeToLiveResponse, longest_s: int) -> LeaseTimeToLiveResponse:
+    """Replace a plausible recorded time to live by the reference's, since the trace has no times."""
+    if isinstance(expected, LeaseTimeToLiveResponse) and expected.ttl >= 0 and 0 <= expected.granted_ttl - got.ttl <= longest_s:
+        return got._replace(ttl=expected.ttl)
+    return got
 
 
 def _error_of(error: StoreError) -> Error:
     return Error(error.code, error.text, CODE_NAMES[error.code])
 
 
-def _compare_errors(expected: Error, seen: Error) -> Difference | None:
-    if seen.code != expected.code:
-        return Difference("err.code", _status(expected), _status(seen))
-    if seen.name not in ("", expected.name):
-        return Difference("err.name", expected.name, seen.name)
-    if seen.msg != expected.msg:
-        return Difference("err.msg", expected.msg, seen.msg)
+def _compare_errors(expected: Error, got: Error) -> Difference | None:
+    if got.code != expected.code:
+        return Difference("err.code", _status(expected), _status(got))
+    if got.name not in ("", expected.name):
+        return Difference("err.name", expected.name, got.name)
+    if got.msg != expected.msg:
+        return Difference("err.msg", expected.msg, got.msg)
     return None
 
 

@@ -1,8 +1,12 @@
-"""Compares the responses on a watch stream, recorded or live, with those of impl/store, for each watch.
+"""Compares the responses on a watch stream of a real etcd, recorded or live, with those of the reference store.
 
-What etcd does not determine is not judged (docs/recorded-answers.md): the order between watches, whether a response arrives a
-step later, the number of progress notifications, how the events of a watcher that catches up are divided into responses, and
-whether it has caught up when progress is requested.
+After each step of the recorder, the reference's responses are queued for each watch, and the real ones must match the heads of
+the queues. Watches are asynchronous, so what etcd leaves open is tolerated (docs/recorded-answers.md):
+
+- the order between watches, and whether a response arrives a step later
+- the number of progress notifications
+- how the events of a watcher that catches up are divided into responses, and whether it has caught up when progress is
+  requested
 """
 
 from __future__ import annotations
@@ -57,7 +61,7 @@ class WatchedStream:
         self._behind: dict[int, int] = {}
         self._canceled: Watcher | None = None
         self._revisions = deque([server.store.revision] * 2, maxlen=2)
-        """Before this step and before the last one, of which something may arrive in this one."""
+        """The revisions before this step and before the previous one, whose responses may still arrive."""
 
     def ask(self, request: WatchRequest | None) -> None:
         """Send the request of a step on the stream, if it has one."""
@@ -69,15 +73,16 @@ class WatchedStream:
     def compare(self, step: Step, got: tuple[WatchResponse, ...], is_last: bool) -> Mismatch | None:
         """Compare the responses after a step with those of the reference until then."""
         self.begin(step)
-        for place, seen in enumerate(got):
-            found = self.take(step, seen, f"got[{place}]")
-            if found is not None:
-                return found
+        for index, response in enumerate(got):
+            mismatch = self.take(step, response, f"got[{index}]")
+            if mismatch is not None:
+                return mismatch
         self.end()
-        return self.missing(step.number + is_last)
+        # The responses to this step may still arrive in the next one, if there is any.
+        return self.missing(step.number + 1 if is_last else step.number)
 
     def begin(self, step: Step) -> None:
-        """Take the responses of the reference to a step: they are awaited from now on."""
+        """Queue the reference's responses to a step, which are awaited from now on."""
         for id_, watcher in self._hub.streams[STREAM].watchers.items():
             if watcher.group == Group.UNSYNCED:
                 self._behind[id_] = step.number
@@ -87,14 +92,14 @@ class WatchedStream:
             self._awaited.setdefault(response.watch_id, deque()).append(Awaited(step, response, catching_up))
 
     def is_catching_up(self, number: int) -> bool:
-        """Whether a watch may still be behind in the step with this number: it was in that step or the one before."""
+        """Return whether a watch may still lag in the step with this number, because it did in that step or the one before."""
         return bool(self._catching_up(number))
 
     def _catching_up(self, number: int) -> set[int]:
-        return {id_ for id_, begun in self._behind.items() if number <= begun + 1}
+        return {id_ for id_, lagged_at in self._behind.items() if number <= lagged_at + 1}
 
     def missing(self, before: int) -> Mismatch | None:
-        """The first response to a step before that number that has not arrived."""
+        """Return the first response that has not arrived, among those to the steps before this number."""
         for queue in self._awaited.values():
             while queue and _may_be_missing(queue[0]):
                 queue.popleft()
@@ -106,35 +111,36 @@ class WatchedStream:
         """End a step."""
         self._revisions.append(self._server.store.revision)
 
-    def take(self, step: Step, seen: WatchResponse, field: str) -> Mismatch | None:
+    def take(self, step: Step, got: WatchResponse, field: str) -> Mismatch | None:
         """Compare a response that has arrived."""
-        if _is_notification(seen):
-            return self._compare_notification(step, seen, field)
-        queue = self._awaited.get(seen.watch_id)
-        while queue and _may_be_missing(queue[0]) and queue[0].response != seen:
+        if _is_notification(got):
+            return self._compare_notification(step, got, field)
+        queue = self._awaited.get(got.watch_id)
+        while queue and _may_be_missing(queue[0]) and queue[0].response != got:
             queue.popleft()
         if not queue:
-            return Mismatch(step, Difference(field, NOTHING, shown(seen)))
+            return Mismatch(step, Difference(field, NOTHING, shown(got)))
         head = queue[0]
-        if head.catching_up and seen.events:
-            difference = self._catch_up(queue, seen, field)
+        if head.catching_up and got.events:
+            difference = self._catch_up(queue, got, field)
         else:
-            difference = first_difference(head.response, seen, field)
+            difference = first_difference(head.response, got, field)
             if difference is None:
                 queue.popleft()
-            elif head.step.number < step.number and len(queue) > 1 and queue[1].response == seen:
+            elif head.step.number < step.number and len(queue) > 1 and queue[1].response == got:
+                # The response matches the next one, so the clearer message is that the overdue one is missing.
                 return _missing(head)
         return None if difference is None else Mismatch(step, difference)
 
-    def _compare_notification(self, step: Step, seen: WatchResponse, field: str) -> Mismatch | None:
+    def _compare_notification(self, step: Step, got: WatchResponse, field: str) -> Mismatch | None:
         """Compare a progress notification. It may come at any time, but only after all events up to its revision."""
-        revision = (seen.header or _NO_HEADER).revision
+        revision = (got.header or _NO_HEADER).revision
         current = self._server.store.revision
-        if not self._may_be_notified(seen.watch_id, revision):
-            return Mismatch(step, Difference(field, NOTHING, shown(seen)))
+        if not self._may_be_notified(got.watch_id, revision):
+            return Mismatch(step, Difference(field, NOTHING, shown(got)))
         if not self._revisions[0] <= revision <= current:
             return Mismatch(step, Difference(f"{field}.header.revision", str(current), str(revision)))
-        for awaited in self._awaited.get(seen.watch_id, ()):
+        for awaited in self._awaited.get(got.watch_id, ()):
             if any(event.kv.mod_revision <= revision for event in awaited.response.events):
                 return _missing(awaited)
         return None
@@ -146,35 +152,35 @@ class WatchedStream:
         return watcher.watch.start_revision <= revision or self._server.options.bugs.future_watch_taken_for_past
 
     def _watcher(self, watch_id: int) -> Watcher | None:
-        """The watch with this id: until its cancellation has arrived, one that is canceled, too."""
+        """Return the watch with this id. A canceled one counts until its cancellation has arrived."""
         canceled = self._canceled
         if canceled is not None and canceled.watch.id == watch_id and self._awaited.get(watch_id):
             return canceled
         return self._hub.streams[STREAM].watchers.get(watch_id)
 
-    def _catch_up(self, queue: deque[Awaited], seen: WatchResponse, field: str) -> Difference | None:
-        """The events in their order; they may be divided otherwise if writes came while the watcher was still behind."""
-        revision = (seen.header or _NO_HEADER).revision
+    def _catch_up(self, queue: deque[Awaited], got: WatchResponse, field: str) -> Difference | None:
+        """Compare event by event, since a watcher that lags during writes may divide its events into other responses."""
+        revision = (got.header or _NO_HEADER).revision
         current = self._server.store.revision
-        if not seen.events[-1].kv.mod_revision <= revision <= current:
+        if not got.events[-1].kv.mod_revision <= revision <= current:
             return Difference(f"{field}.header.revision", str(current), str(revision))
-        if len({event.kv.mod_revision for event in seen.events}) > self._server.options.watch.batch_revisions:
+        if len({event.kv.mod_revision for event in got.events}) > self._server.options.watch.batch_revisions:
             return Difference(f"{field}.events", f"at most {self._server.options.watch.batch_revisions} revisions", "more")
         more = False
-        for place, event in enumerate(seen.events):
+        for index, event in enumerate(got.events):
             if not (queue and queue[0].response.events):
-                return Difference(f"{field}.events[{place}]", NOTHING, shown(event))
+                return Difference(f"{field}.events[{index}]", NOTHING, shown(event))
             awaited, more = _next_event(queue)
-            difference = first_difference(awaited, event, f"{field}.events[{place}]")
+            difference = first_difference(awaited, event, f"{field}.events[{index}]")
             if difference is not None:
                 return difference
-        rest = seen._replace(header=None, events=())
-        is_cut = more and (seen.fragment or not queue or queue[0].response.fragment)
-        return first_difference(WatchResponse(None, seen.watch_id, fragment=is_cut), rest, field)
+        rest = got._replace(header=None, events=())
+        is_cut = more and (got.fragment or not queue or queue[0].response.fragment)
+        return first_difference(WatchResponse(None, got.watch_id, fragment=is_cut), rest, field)
 
 
 def _next_event(queue: deque[Awaited]) -> tuple[Event, bool]:
-    """Take the first event that is awaited, and whether its response has more."""
+    """Remove and return the first awaited event, with whether its response has more."""
     head = queue.popleft()
     first, *rest = head.response.events
     if rest:
@@ -183,12 +189,12 @@ def _next_event(queue: deque[Awaited]) -> tuple[Event, bool]:
 
 
 def _is_notification(response: WatchResponse) -> bool:
-    """Whether it is a progress notification of one watch."""
+    """Return whether a response is the progress notification of one watch."""
     return response.watch_id != INVALID_WATCH_ID and _tells_progress(response)
 
 
 def _is_progress(response: WatchResponse) -> bool:
-    """Whether it answers a progress request."""
+    """Return whether this is the response to a progress request."""
     return response.watch_id == INVALID_WATCH_ID and _tells_progress(response)
 
 
@@ -197,7 +203,7 @@ def _tells_progress(response: WatchResponse) -> bool:
 
 
 def _may_be_missing(awaited: Awaited) -> bool:
-    """Whether it may never come: a progress request has no answer while a watch is catching up."""
+    """Return whether a response may never come: a progress request gets none while a watch is catching up."""
     return awaited.catching_up and _is_progress(awaited.response)
 
 

@@ -1,4 +1,8 @@
-"""Writes requests and responses of impl/store as the JSON of recorded answers (docs/recorded-answers.md)."""
+"""Serializes requests and responses of the reference store (impl/store) as JSON, in the form of traces of a real etcd.
+
+That form (recorded.py, docs/recorded-answers.md) follows protobuf: default values are omitted, and enums are written by name.
+It is used wherever such messages are recorded, for example in the Runs of simulations. convert.py does the reverse.
+"""
 
 from __future__ import annotations
 
@@ -23,14 +27,14 @@ OPERATIONS = {
 
 
 def as_json(message: Any) -> dict[str, Any]:
-    """A message without the fields that have their defaults. Numbers that stand for names are written as these."""
+    """Return a message as JSON data, without the fields that have their defaults."""
     pairs = zip(message._fields, message, strict=True)
     defaults = message._field_defaults
     return {NAMES.get(name, name): _shown(_named(value, defaults.get(name))) for name, value in pairs if value}
 
 
 def _named(value: Any, default: Any) -> Any:
-    """The member of an enum if the default is one. Clients may also send numbers without a name."""
+    """Return the member of an enum if the field's default is one. Clients may also send numbers without a name."""
     return type(default)(value) if isinstance(default, IntEnum) and value in {*type(default)} else value
 
 
@@ -40,12 +44,12 @@ def _shown(value: Any) -> Any:
     if isinstance(value, IntEnum):
         return value.name
     if type(value) is tuple:
-        return [_operation(each) for each in value]
+        return [_operation(element) for element in value]
     return as_json(value) if isinstance(value, tuple) else value
 
 
 def _operation(element: Any) -> Any:
-    """An element of a list. Those of a transaction are operations, which may be empty."""
+    """Serialize an element of a list. Those of a transaction are operations, which may be empty."""
     if element is None:
         return {}
     name = OPERATIONS.get(type(element))

@@ -1,15 +1,18 @@
-"""impl/store as a system to explore: members that apply one log, each with its own crashes, commits and compactions.
+"""A model for `kubeproof explore` of etcd's key-value store (impl/store): members apply one log, and crash at any point.
+
+It checks that crashes, commits of the backend and compactions never change what clients can read. model.py assembles it from
+member.py, log.py, the requests of menu.py, and properties.py. A *sync point* is a moment at which data becomes durable.
 
 Components are `member 0`, `member 1`, ..., and the `log`. A member's state is the export of its server (`Server.export`: data
 in memory, written and committed), and the log entries that it has received.
 
 These are the events:
 
-- `propose`, `propose_compaction`: a client's request is appended to the log; one of `proposals`, `compactions`.
+- `propose`, `propose_compaction`: a client's request is appended to the log (budgets `proposals` and `compactions`).
 - `apply`: a member gets the next entry, and applies it.
 - `backend_commit`: a sync point: all writes so far survive a crash.
 - `compact_remove_batch`: a compaction removes its next records; a full batch is a sync point.
-- `crash`: a member loses everything that was not committed, and restarts immediately; one of `crashes`.
+- `crash`: a member loses everything that was not committed, and restarts immediately (budget `crashes`).
 - `replay`: a member applies an entry that it had received before its crash.
 - `read`, `read_sorted`: a serializable read at one of the readable revisions.
 - `tell_revision`: a linearizable response: the member has applied the whole log.

@@ -1,6 +1,8 @@
-"""An independent and simple computation of a log's history: all changes ever made, and the contents of each revision.
+"""The oracle for explorations of etcd's store: what a log of requests must produce, computed as simply as possible.
 
-Nothing is compacted, committed or lost here, so every member must agree with it.
+The result is a *history*, the list of all changes ever made, from which the contents at any revision follow. There is no index
+and no backend, and nothing is removed by a compaction or lost in a crash. Every member that runs the real code must agree with
+it (properties.py).
 """
 
 from __future__ import annotations
@@ -47,11 +49,11 @@ class History(NamedTuple):
     leases: Leases = ()
 
     def at(self, revision: int) -> Contents:
-        """The store's contents at a main revision."""
+        """Return the store's contents at a main revision."""
         return contents([change for change in self.changes if change.revision[0] <= revision])
 
     def since(self, revision: int) -> tuple[Change, ...]:
-        """The changes from a main revision on."""
+        """Return the changes from a main revision on."""
         return tuple(change for change in self.changes if change.revision[0] >= revision)
 
 
@@ -60,19 +62,19 @@ class _Rejected(Exception):
 
 
 def contents(changes: Sequence[Change]) -> Contents:
-    """The contents after these changes, in the order of keys."""
+    """Return the contents after these changes, in the order of keys."""
     last = {change.record.key: change.record for change in changes}
     return {key: last[key] for key in sorted(last) if not is_tombstone(last[key])}
 
 
 @lru_cache(maxsize=1 << 16)
 def history(log: Log) -> History:
-    """The history that a log produces."""
+    """Return the history that a log produces."""
     return extended(history(log[:-1]), log[-1]) if log else History()
 
 
 def extended(past: History, request: Request) -> History:
-    """The history after one more entry. A rejected one changes nothing."""
+    """Return the history after one more entry. A rejected one changes nothing."""
     match request:
         case PutRequest() | DeleteRangeRequest():
             return _txn(past, (request,))
@@ -82,22 +84,22 @@ def extended(past: History, request: Request) -> History:
             compacts = past.compact_revision < revision <= past.revision
             return past._replace(compact_revision=revision) if compacts else past
         case LeaseGrantRequest(ttl, id_):
-            granted = any(each[0] == id_ for each in past.leases)
+            granted = any(lease[0] == id_ for lease in past.leases)
             return past if granted else past._replace(leases=(*past.leases, (id_, ttl, 0)))
         case LeaseRevokeRequest(id_):
             keys = [record.key for record in past.at(past.revision).values() if record.lease == id_]
             revoked = _txn(past, tuple(map(DeleteRangeRequest, keys)))
-            return revoked._replace(leases=tuple(each for each in past.leases if each[0] != id_))
+            return revoked._replace(leases=tuple(lease for lease in past.leases if lease[0] != id_))
         case LeaseCheckpointRequest(checkpoints):
-            left = dict(checkpoints)
-            return past._replace(leases=tuple((id_, ttl, left.get(id_, has)) for id_, ttl, has in past.leases))
+            remaining = dict(checkpoints)
+            return past._replace(leases=tuple((id_, ttl, remaining.get(id_, previous)) for id_, ttl, previous in past.leases))
     raise TypeError(f"expected a request that changes the store, got {type(request).__name__}")
 
 
 def holds(past: History, request: TxnRequest) -> bool:
-    """Whether the compares succeed. They compare mod revisions here; that of a missing key is 0."""
+    """Return whether the compares succeed. They compare mod revisions here; that of a missing key is 0."""
     now = past.at(past.revision)
-    return all(now.get(each.key, KeyValue(each.key)).mod_revision == each.mod_revision for each in request.compare)
+    return all(now.get(compare.key, KeyValue(compare.key)).mod_revision == compare.mod_revision for compare in request.compare)
 
 
 def _txn(past: History, operations: tuple[RequestOp, ...]) -> History:
@@ -108,25 +110,29 @@ def _txn(past: History, operations: tuple[RequestOp, ...]) -> History:
             made += _changes(past, made, operation)
     except _Rejected:
         return past
-    return past._replace(revision=past.revision + bool(made), changes=(*past.changes, *made))
+    revision = past.revision + 1 if made else past.revision
+    return past._replace(revision=revision, changes=(*past.changes, *made))
 
 
 def _changes(past: History, made: Sequence[Change], operation: RequestOp) -> list[Change]:
-    """The changes of an operation, after the changes `made` earlier in its transaction."""
+    """Return the changes of an operation, after the changes `made` earlier in its transaction."""
     now = contents((*past.changes, *made))
     main = past.revision + 1
     match operation:
         case PutRequest(key, value, lease, ignore_value=keeps):
             before = now.get(key)
-            if (keeps and before is None) or (lease and all(each[0] != lease for each in past.leases)):
+            if (keeps and before is None) or (lease and all(granted[0] != lease for granted in past.leases)):
                 raise _Rejected
             created, version = (main, 1) if before is None else (before.create_revision, before.version + 1)
             kept = before.value if keeps and before is not None else value
             return [Change((main, len(made)), KeyValue(key, created, main, version, kept, lease))]
         case DeleteRangeRequest(key, range_end):
             end = end_of(range_end)
-            gone = [each for each in now if each == key or (end is not None and key <= each and (not end or each < end))]
-            return [Change((main, len(made) + sub), KeyValue(each, mod_revision=main)) for sub, each in enumerate(gone)]
+            # An end of None selects one key, and an empty one all keys from the first on.
+            deleted = [
+                stored for stored in now if stored == key or (end is not None and key <= stored and (not end or stored < end))
+            ]
+            return [Change((main, len(made) + sub), KeyValue(stored, mod_revision=main)) for sub, stored in enumerate(deleted)]
         case RangeRequest() if past.revision < operation.revision or 0 < operation.revision < past.compact_revision:
             raise _Rejected
     return []

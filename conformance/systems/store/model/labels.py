@@ -1,4 +1,8 @@
-"""Coverage labels of steps."""
+"""The coverage labels of the explored model of etcd's store.
+
+member.py attaches them to each step to say what has happened in it. `kubeproof explore` counts them, and lists those that the
+model expects but no step has reached. The groups at the end are what model.py expects, depending on its budgets.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""A model of consensus: proposals are appended at once to one log, with the same order for all members."""
+"""The stand-in for Raft and the clients in the explored model of etcd's store.
+
+This component appends a request immediately to one shared log, so the order is the same for all members. Each member fetches
+the entries at its own pace (member.py). That keeps elections and replication, which are explored elsewhere, out of the state
+space.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ COMPACT = "propose_compaction"
 
 
 class Proposed(NamedTuple):
-    """The log."""
+    """The state of the component: all entries so far."""
 
     log: Log = ()
 
@@ -31,12 +36,12 @@ class LogComponent:
     requests: tuple[Request, ...]
 
     def events(self, state: Proposed) -> Iterator[Event]:
-        """Propose one of the requests or a compaction."""
+        """Yield an event for each request and each compaction that may be proposed."""
         yield from (Event(PROPOSE, request, PROPOSALS) for request in self.proposals(state.log))
         yield from (Event(COMPACT, request, COMPACTIONS) for request in menu.compactions(history(state.log)))
 
     def proposals(self, _: Log) -> Iterable[Request]:
-        """The possible next entries, except compactions."""
+        """Return the possible next entries, except compactions."""
         return self.requests
 
     def step(self, state: Proposed, event: Event) -> Step:
@@ -58,10 +63,10 @@ class Script(LogComponent):
     """Proposes the requests in order, repeatedly, so that each revision has the same changes in all runs."""
 
     def proposals(self, log: Log) -> Iterable[Request]:
-        """The next of the requests."""
-        written = sum(not isinstance(each, CompactionRequest) for each in log)
+        """Yield the next of the requests."""
+        written = sum(not isinstance(entry, CompactionRequest) for entry in log)
         yield self.first(written + 1)[-1]
 
     def first(self, count: int) -> Log:
-        """The first `count` requests, as a log without compactions."""
+        """Return the first `count` requests, as a log without compactions."""
         return tuple(self.requests[number % len(self.requests)] for number in range(count))

@@ -1,6 +1,10 @@
-"""A member as a component: impl/store's server on its backend, and its copy of the log.
+"""Adapts the reference store (impl/store) to the model checker, as one member that applies a shared log.
 
-The copy of the log is durable (it is the write-ahead log); the effects of applied entries are only as durable as the backend.
+The explorer needs pure steps on immutable states. So each step restores a `Server` from the exported state, does one thing
+(applies an entry, commits, compacts a batch, reads or crashes), and exports the state again.
+
+The member's copy of the log is durable, like a write-ahead log. The effects of applied entries are only as durable as the
+backend, so they are replayed after a crash.
 """
 
 from __future__ import annotations
@@ -73,10 +77,10 @@ class Member(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class MemberComponent:
-    """The component of member `number`. `log` is a component.
+    """The component of the member `number`. `log` is the number of the log's component.
 
-    With `asked`, clients wait for the member's responses; with `crashes` it may crash; with `sorts` clients read with an unknown
-    sort target.
+    With `asked`, clients wait for the member's responses; with `crashes` it may crash; with `sorts` clients read with an
+    unknown sort target.
     """
 
     options: Options
@@ -87,15 +91,15 @@ class MemberComponent:
     sorts: bool = False
 
     def initial(self) -> Member:
-        """An empty store."""
+        """Return a member with an empty store."""
         return Member(Server.start(self.options).export(NOW_MS))
 
     def server(self, state: Member) -> Server:
-        """A server with this state."""
+        """Return a mutable server with this state."""
         return Server.restore(self.options, state.server, NOW_MS)
 
     def events(self, state: Member) -> Iterator[Event]:
-        """The member's events. A panicked member has none: it would panic again."""
+        """Yield the member's events. A panicked member has none: it would panic again."""
         if state.panic:
             return
         yield from (APPLY, REPLAY, COMMIT, REMOVE, TELL)
@@ -107,10 +111,10 @@ class MemberComponent:
             yield SORT
 
     def step(self, state: Member, event: Event) -> Step | None:
-        """Apply an event. None if it is disabled."""
+        """Apply an event. Returns None if it is disabled."""
         if event == APPLY:
-            wanted = Message(self.log, Fetch(self.number, len(state.log)), synchronous=True)
-            return Step(state, (wanted,)) if state.is_replayed else None
+            fetch = Message(self.log, Fetch(self.number, len(state.log)), synchronous=True)
+            return Step(state, (fetch,)) if state.is_replayed else None
         if event == REPLAY:
             return None if state.is_replayed else self._apply(state, state.log[state.applied], labels.REPLAYED, asked=False)
         if event == CRASH:
@@ -120,8 +124,8 @@ class MemberComponent:
         if event == REMOVE:
             return self._changed(state, lambda server: remove_batch(server.store), labels.REMOVED)
         if event == TELL:
-            told = Message(self.log, ReadIndex(len(state.log)), synchronous=True)
-            return Step(state, (told,), (labels.TOLD,)) if state.is_replayed else None
+            read_index = Message(self.log, ReadIndex(len(state.log)), synchronous=True)
+            return Step(state, (read_index,), (labels.TOLD,)) if state.is_replayed else None
         return self._read(state, self._range(event))
 
     def receive(self, state: Member, entry: Entry) -> Step | None:
@@ -134,9 +138,12 @@ class MemberComponent:
             applied = server.apply(state.applied + 1, request, NOW_MS, asked)
         except StorePanic as panic:
             return Step(state._replace(panic=str(panic)), labels=(label, labels.PANICKED))
-        refused = (labels.REFUSED,) if isinstance(applied, Applied) and isinstance(applied.answer, StoreError) else ()
-        scheduled = (labels.SCHEDULED,) if isinstance(request, CompactionRequest) and not refused else ()
-        return Step(state._replace(server=server.export(NOW_MS)), labels=(label, *refused, *scheduled))
+        step_labels = [label]
+        if isinstance(applied, Applied) and isinstance(applied.answer, StoreError):
+            step_labels.append(labels.REFUSED)
+        elif isinstance(request, CompactionRequest):
+            step_labels.append(labels.SCHEDULED)
+        return Step(state._replace(server=server.export(NOW_MS)), labels=tuple(step_labels))
 
     def _restarted(self, state: Member) -> Step:
         """Restart with the committed data only. A step has at most one sync point, so a crash within it leaves no other state."""
@@ -145,10 +152,10 @@ class MemberComponent:
         within = (labels.CRASHED_WITHIN_COMPACTION,) if is_compacting(committed) else ()
         return Step(state._replace(server=server.export(NOW_MS)), labels=(labels.CRASHED, *within))
 
-    def _changed(self, state: Member, what: Callable[[Server], object], label: str) -> Step | None:
-        """Apply a call to the server. None if it changes nothing."""
+    def _changed(self, state: Member, call: Callable[[Server], object], label: str) -> Step | None:
+        """Apply a call to the server. Returns None if it changes nothing."""
         server = self.server(state)
-        what(server)
+        call(server)
         after = server.export(NOW_MS)
         return None if after == state.server else Step(state._replace(server=after), labels=(label,))
 
@@ -172,6 +179,6 @@ class MemberComponent:
 
 
 def is_compacting(committed: Committed) -> bool:
-    """Whether a compaction is in progress on disk."""
+    """Return whether a compaction is in progress on disk."""
     marks = dict(committed.meta)
     return SCHEDULED_COMPACT in marks and marks.get(FINISHED_COMPACT) != marks[SCHEDULED_COMPACT]

@@ -1,4 +1,9 @@
-"""The requests of clients: a few that reach every case."""
+"""The fixed set of requests that clients may send in the explored model of etcd's store.
+
+An exhaustive search can afford only a few distinct requests, so each is chosen to reach one case of the code, such as a failing
+compare or a read of a compacted revision. The options of model.py select among them. `describe_request` words them for
+counterexamples.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +31,7 @@ VALUE = b"v"
 LEASE = 1
 TTL = 10
 LEFT = 5
+"""The remaining time to live in the checkpoint of the lease."""
 FIRST = 2
 """The revision of the first write; the empty store has revision 1."""
 
@@ -55,12 +61,12 @@ KEEP_VALUE = TxnRequest(success=(DeleteRangeRequest(KEYS[0], FROM_KEY), PutReque
 
 
 def compactions(past: History) -> Iterator[Request]:
-    """The compactions that are not rejected, except at the revision of the empty store."""
+    """Yield the compactions that would be accepted, except that at the revision of the empty store."""
     yield from map(CompactionRequest, range(max(FIRST, past.compact_revision + 1), past.revision + 1))
 
 
 def describe_request(request: Request) -> str:
-    """A short description of a request."""
+    """Return a short description of a request."""
     match request:
         case PutRequest(key, lease=lease):
             kept = " keeping its value" if request.ignore_value else ""
@@ -78,9 +84,8 @@ def describe_request(request: Request) -> str:
         case LeaseCheckpointRequest():
             return "checkpoint leases"
         case TxnRequest(compare, success, failure):
-            then, otherwise = (
-                ", ".join(describe_request(each) for each in branch if each is not None) for branch in (success, failure)
-            )
-            wanted = " and ".join(f"{each.key.decode()} has mod revision {each.mod_revision}" for each in compare)
+            then = ", ".join(describe_request(operation) for operation in success if operation is not None)
+            otherwise = ", ".join(describe_request(operation) for operation in failure if operation is not None)
+            wanted = " and ".join(f"{check.key.decode()} has mod revision {check.mod_revision}" for check in compare)
             return f"txn {{{then}}}" if not compare else f"txn if {wanted} {{{then}}} else {{{otherwise}}}"
     return type(request).__name__

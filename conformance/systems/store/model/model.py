@@ -1,4 +1,9 @@
-"""The store system to explore: members that apply one log, the clients' requests, and the properties checked."""
+"""Assembles the model of etcd's store for `kubeproof explore`, from the sizes and options of a scenario.
+
+`model` creates the members (member.py) and their shared log (log.py), and selects the requests (menu.py) and the properties
+(properties.py). A *budget* limits how often an event, such as a crash, may happen on one path. The package's docstring lists
+the events and the abstractions.
+"""
 
 from __future__ import annotations
 
@@ -23,15 +28,18 @@ class StoreSystem:
     log: LogComponent
 
     def initial(self) -> tuple[Local, ...]:
-        """Empty stores and an empty log."""
-        return (*(each.initial() for each in self.members), Proposed())
+        """Return empty stores and an empty log."""
+        return (*(member.initial() for member in self.members), Proposed())
 
     def events(self, component: int, state: Local) -> Iterator[Event]:
-        """The events of a member, or the proposals of clients."""
-        yield from self.members[component].events(state) if isinstance(state, Member) else self.log.events(_proposed(state))
+        """Yield the events of a member, or the proposals of clients."""
+        if isinstance(state, Member):
+            yield from self.members[component].events(state)
+        else:
+            yield from self.log.events(_proposed(state))
 
     def step(self, component: int, state: Local, event: Event) -> Step | None:
-        """Apply an event. None if it is disabled."""
+        """Apply an event. Returns None if it is disabled."""
         if isinstance(state, Member):
             return self.members[component].step(state, event)
         return self.log.step(_proposed(state), event)
@@ -82,17 +90,38 @@ def model(
     if not 1 <= keys <= len(menu.KEYS):
         raise InvalidInput("size", None, f"keys: expected 1 to {len(menu.KEYS)}, got {keys}")
     options = Options(compaction_batch_limit=batch, bugs=switched_on(bugs))
-    requests = (
-        *(PutRequest(key, menu.VALUE) for key in menu.KEYS[:keys]),
-        DeleteRangeRequest(menu.KEYS[0]),
-        *((menu.TOGGLE, menu.DELETE_FIRST) if compares else ()),
-        *((menu.PUT_AND_READ_PAST,) if past_reads else ()),
-        *(menu.LEASES if leases else ()),
-        *((menu.PUT_AGAIN,) if open_ranges else ()),
-        *((menu.KEEP_VALUE,) if keep_values else ()),
-    )
-    asked = properties.always(options)
-    left_out = {
+    requests: list[Request] = [PutRequest(key, menu.VALUE) for key in menu.KEYS[:keys]]
+    requests.append(DeleteRangeRequest(menu.KEYS[0]))
+    if compares:
+        requests += [menu.TOGGLE, menu.DELETE_FIRST]
+    if past_reads:
+        requests.append(menu.PUT_AND_READ_PAST)
+    if leases:
+        requests += menu.LEASES
+    if open_ranges:
+        requests.append(menu.PUT_AGAIN)
+    if keep_values:
+        requests.append(menu.KEEP_VALUE)
+    expected_labels = [*labels.ALWAYS]
+    if compactions:
+        expected_labels += labels.OF_COMPACTIONS
+    if crashes:
+        expected_labels += labels.OF_CRASHES
+    if crashes and compactions:
+        expected_labels.append(labels.CRASHED_WITHIN_COMPACTION)
+    if unknown_sort:
+        expected_labels.append(labels.READ_REFUSED)
+    if leases or (past_reads and compactions):
+        expected_labels.append(labels.REFUSED)
+    witnesses = [properties.A_PAST]
+    if crashes:
+        witnesses.append(properties.A_REPLAY)
+    if compactions:
+        witnesses.append(properties.AN_INTERRUPTED_COMPACTION)
+    if compactions and members > 1:
+        witnesses.append(properties.MEMBERS_APART)
+    invariants = properties.always(options)
+    omitted = {
         "members_agree": members == 1,
         "one_change_of_a_key": any_changes,
         "history_is_kept": any_history,
@@ -109,27 +138,15 @@ def model(
         (*(f"member {number}" for number in range(members)), "log"),
         messages_max=0,
         budgets={PROPOSALS: proposals, COMPACTIONS: compactions, CRASHES: crashes},
-        always=tuple(each for id_, each in asked.items() if not left_out.get(id_)),
-        sometimes=(
-            properties.A_PAST,
-            *((properties.A_REPLAY,) if crashes else ()),
-            *((properties.AN_INTERRUPTED_COMPACTION,) if compactions else ()),
-            *((properties.MEMBERS_APART,) if compactions and members > 1 else ()),
-        ),
-        labels=(
-            *labels.ALWAYS,
-            *(labels.OF_COMPACTIONS if compactions else ()),
-            *(labels.OF_CRASHES if crashes else ()),
-            *((labels.CRASHED_WITHIN_COMPACTION,) if crashes and compactions else ()),
-            *((labels.READ_REFUSED,) if unknown_sort else ()),
-            *((labels.REFUSED,) if leases or (past_reads and compactions) else ()),
-        ),
+        always=tuple(invariant for id_, invariant in invariants.items() if not omitted.get(id_)),
+        sometimes=tuple(witnesses),
+        labels=tuple(expected_labels),
         describe=describe,
     )
 
 
 def describe(value: object) -> str:
-    """A short description of a local state or a message."""
+    """Return a short description of a local state or a message."""
     match value:
         case Member(server, log, panic):
             records = ", ".join(f"{main}.{sub}" for (main, sub), _ in server.written.key)
@@ -146,6 +163,7 @@ def describe(value: object) -> str:
 
 
 def _accepted(options: Options, requests: Collection[Request]) -> Iterator[Request]:
+    """Yield the requests that a server does not reject before consensus."""
     server = Server(options)
     for request in requests:
         try:
@@ -161,6 +179,6 @@ def _proposed(state: Local) -> Proposed:
 
 
 def switched_on(names: Collection[str]) -> Bugs:
-    """The bugs with these names. Raises InvalidInput for an unknown name."""
+    """Return the bugs with these names. Raises InvalidInput for an unknown name."""
     require_known("bugs", names, KNOWN_BUGS)
     return Bugs(**dict.fromkeys(names, True))

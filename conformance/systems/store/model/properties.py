@@ -1,4 +1,11 @@
-"""Properties of members, which are compared with the history of the log (history.py)."""
+"""The invariants of the explored store of etcd, and the situations that an exploration must reach.
+
+In every state, all that can be read from a member (revisions, past contents, watch history and leases) must equal what a simple
+oracle (history.py) computes from the entries that the member has applied. Each function is also called with the state of the
+log's component, which it ignores.
+
+The *witnesses* at the end guard against a vacuous pass: for example, some crash must be able to interrupt a compaction.
+"""
 
 from __future__ import annotations
 
@@ -32,16 +39,16 @@ class Comparison:
         """The current and the compacted revision are those of the log."""
         if not isinstance(state, Member):
             return True
-        made = _made(state)
-        return (state.server.revision, state.server.compact_revision) == (made.revision, made.compact_revision)
+        expected = _made(state)
+        return (state.server.revision, state.server.compact_revision) == (expected.revision, expected.compact_revision)
 
     def reads(self, state: Local) -> bool:
         """A read returns the contents of its revision, past ones included. Reads before the compacted revision are rejected."""
         if not isinstance(state, Member) or state.panic:
             return True
         server = self._server(state)
-        made = _made(state)
-        return all(_read(server, revision) == _expected(made, revision) for revision in range(1, made.revision + 2))
+        expected = _made(state)
+        return all(_read(server, revision) == _expected(expected, revision) for revision in range(1, expected.revision + 2))
 
     def has_history(self, state: Local) -> bool:
         """Every change from the compacted revision on can be sent to a watcher."""
@@ -57,15 +64,15 @@ class Comparison:
         """The leases are those granted by the log, with the remaining time of its checkpoints."""
         if not isinstance(state, Member):
             return True
-        return tuple((each.id, each.ttl, each.remaining_ttl) for each in state.server.leases) == _made(state).leases
+        return tuple((lease.id, lease.ttl, lease.remaining_ttl) for lease in state.server.leases) == _made(state).leases
 
     def agree(self, one: Local, other: Local) -> bool:
         """Members that have applied the same entries have the same revision and hash."""
         if not isinstance(one, Member) or not isinstance(other, Member) or one.applied != other.applied:
             return True
-        return one.server.revision == other.server.revision and hash_kv(self._server(one).store) == hash_kv(
-            self._server(other).store
-        )
+        if one.server.revision != other.server.revision:
+            return False
+        return hash_kv(self._server(one).store) == hash_kv(self._server(other).store)
 
     def _server(self, state: Member) -> Server:
         return Server.restore(self.options, state.server, NOW_MS)
@@ -84,10 +91,10 @@ def _read(server: Server, revision: int) -> object:
         return panic
 
 
-def _expected(made: History, revision: int) -> object:
-    if revision > made.revision:
+def _expected(expected: History, revision: int) -> object:
+    if revision > expected.revision:
         return "ErrFutureRev"
-    return "ErrCompacted" if revision < made.compact_revision else list(made.at(revision).values())
+    return "ErrCompacted" if revision < expected.compact_revision else list(expected.at(revision).values())
 
 
 def interrupted(state: Local) -> bool:
@@ -115,18 +122,18 @@ def apart(one: Local, other: Local) -> bool:
 
 
 def always(options: Options) -> dict[str, Property]:
-    """All properties by id."""
-    asking = Comparison(options)
+    """Return all invariants by id."""
+    comparison = Comparison(options)
     properties = (
-        Property("no_panic", "No request of a client stops a member.", asking.lives),
-        Property("one_change_of_a_key", "A revision changes a key at most once.", asking.one_change),
-        Property("members_agree", "Members with the same applied index have the same revision and hash.", asking.agree, 2),
-        Property("revision_is_of_log", "The revision is that of the applied entries.", asking.has_revision),
-        Property("reads_what_was_written", "A read at a revision returns the contents of that revision.", asking.reads),
-        Property("history_is_kept", "Every change from the compacted revision on is recorded.", asking.has_history),
-        Property("leases_are_of_log", "Leases are those that result from the applied entries.", asking.has_leases),
+        Property("no_panic", "No request of a client stops a member.", comparison.lives),
+        Property("one_change_of_a_key", "A revision changes a key at most once.", comparison.one_change),
+        Property("members_agree", "Members with the same applied index have the same revision and hash.", comparison.agree, 2),
+        Property("revision_is_of_log", "The revision is that of the applied entries.", comparison.has_revision),
+        Property("reads_what_was_written", "A read at a revision returns the contents of that revision.", comparison.reads),
+        Property("history_is_kept", "Every change from the compacted revision on is recorded.", comparison.has_history),
+        Property("leases_are_of_log", "Leases are those that result from the applied entries.", comparison.has_leases),
     )
-    return {each.id: each for each in properties}
+    return {invariant.id: invariant for invariant in properties}
 
 
 AN_INTERRUPTED_COMPACTION = Property("an_interrupted_compaction", "A crash would interrupt a compaction.", interrupted)
