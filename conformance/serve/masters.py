@@ -1,4 +1,9 @@
-"""Runs a cluster with several masters in real time. Each has an address of its own."""
+"""`kubeproof serve --masters N`: serves a simulated HA control plane to real clients, with failovers and other faults.
+
+The cluster is that of `kubeproof simulate` (simulation/live.py), paced to real time (pace.py). Each control-plane node gets its
+own HTTPS port and kubeconfig context, so a client can experience one API server lagging or failing. This module is the bridge
+between asyncio requests and the callbacks of the simulation.
+"""
 
 from __future__ import annotations
 
@@ -69,11 +74,11 @@ class OpenWatch:
         return self._watch.has_ended
 
     def next_bookmark(self, _now: float, _end: float) -> None:
-        """Never."""
+        """Schedule no bookmark."""
 
 
 class Master:
-    """Answers the requests of clients at the port of one master (application.py, Answers)."""
+    """Forwards the requests at one port to its control-plane node. It implements `Answers` of application.py."""
 
     def __init__(self, cluster: LiveCluster, number: int, changed: Callable[[], None], token_key: str) -> None:
         self._cluster = cluster
@@ -95,7 +100,7 @@ class Master:
         return number, found
 
     def events(self, _number: int, watch: OpenWatch, *, with_bookmark: bool = False) -> list[Event]:  # noqa: ARG002
-        """The events of a watch since the last call."""
+        """Return the events of a watch since the last call."""
         return watch.take("")
 
 
@@ -105,7 +110,7 @@ def _set(response: asyncio.Future[Response], found: Response) -> None:
 
 
 class Front:
-    """An ASGI application for each port."""
+    """Routes each request to the ASGI application of its port."""
 
     def __init__(self, applications: Mapping[int, Application]) -> None:
         self._applications = applications
@@ -116,8 +121,8 @@ class Front:
 
     def stop(self) -> None:
         """End all watches."""
-        for each in self._applications.values():
-            each.stop()
+        for application in self._applications.values():
+            application.stop()
 
 
 def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) -> None:

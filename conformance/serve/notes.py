@@ -1,4 +1,9 @@
-"""Notes to people on standard error. They are lost where nobody reads them: a full pipe must not stop the server."""
+"""Non-blocking logging to standard error for `kubeproof serve`, one line for each message.
+
+Test suites often start the server with a pipe that they never read. An ordinary write would block once that is full, and freeze
+the cluster. So `note` drops a line that cannot be written immediately, and `LOGGING` sends the errors of libraries the same
+way.
+"""
 
 from __future__ import annotations
 
@@ -12,14 +17,14 @@ from kubeproof.conformance.run.internal_errors import report_internal_error
 from kubeproof.conformance.run.terminal import escape
 
 LENGTH_MAX = select.PIPE_BUF
-"""Bytes that are written at once, or not at all."""
+"""The most bytes that a pipe accepts atomically."""
 LOGGING = {
     "version": 1,
     "disable_existing_loggers": False,
     "handlers": {"notes": {"class": f"{__name__}.Notes"}},
     "root": {"handlers": ["notes"], "level": "ERROR"},
 }
-"""Makes notes of what libraries log."""
+"""The configuration of `logging` that turns the errors of libraries into notes."""
 
 
 def note(text: str) -> None:

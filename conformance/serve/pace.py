@@ -1,4 +1,8 @@
-"""Runs a simulated cluster in real time."""
+"""Keeps the clock of a discrete-event simulation in step with real time, so that real clients can use it.
+
+A simulated cluster normally jumps from event to event. For `kubeproof serve`, `Pace` instead sleeps until the next event is due
+or a client acts. If the simulation falls behind, it catches up in short slices, and serves requests in between.
+"""
 
 from __future__ import annotations
 
@@ -20,23 +24,23 @@ class Pace:
         self._changed = asyncio.Event()
 
     def look(self) -> None:
-        """Look for what happens next: a client has done something."""
+        """Wake the loop, since a client may have scheduled an earlier event."""
         self._changed.set()
 
     async def run(self) -> None:
         """Run until the task is cancelled."""
         world = self._world
         loop = asyncio.get_running_loop()
-        begun = loop.time() - world.now_ms / 1000
+        origin = loop.time() - world.now_ms / 1000
         while True:
             self._changed.clear()
-            late_ms = int((loop.time() - begun) * 1000) - world.now_ms
-            world.run(world.now_ms + min(late_ms, SLICE_MS))
-            if late_ms > SLICE_MS:
+            behind_ms = int((loop.time() - origin) * 1000) - world.now_ms
+            world.run(world.now_ms + min(behind_ms, SLICE_MS))
+            if behind_ms > SLICE_MS:
                 await asyncio.sleep(0)
                 continue
             with suppress(TimeoutError):
-                async with asyncio.timeout_at(begun + (world.next_ms or world.now_ms) / 1000):
+                async with asyncio.timeout_at(origin + (world.next_ms or world.now_ms) / 1000):
                     await self._changed.wait()
 
 

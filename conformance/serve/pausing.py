@@ -1,4 +1,9 @@
-"""Lets a component wait for a webhook that one of its requests has to pass, while the others go on."""
+"""Suspends a built-in component of `kubeproof serve` while one of its requests waits for a webhook.
+
+The reference's components are generators that expect each response immediately. But a request such as a controller's creation
+of a pod may have to pass a user's admission webhook, and blocking on it would stop the whole server. This wrapper parks the
+generator instead, and resumes it when the response is there. The other components keep running.
+"""
 
 from __future__ import annotations
 
@@ -31,16 +36,21 @@ class Pausing:
         return self._paused[1].done() if self._paused else self._process.update(now)
 
     def work(self, now: float) -> Requests:
-        """Do what is to be done."""
+        """Return the generator of the process's pending requests."""
         return self._process.work(now)
 
     def sync(self, now: float) -> Iterator[None]:
-        """Do what is to be done, up to a request that has to wait. Yields after each request."""
+        """Run or resume the process's work, until it is done or a request has to wait. Yields after each request."""
         if self._paused and not self._paused[1].done():
             return
         paused = self._paused
         self._paused = None
-        work, response = (paused[0], paused[1].result()) if paused else (self.work(now), None)
+        response: Response | None = None
+        if paused:
+            work, awaited = paused
+            response = awaited.result()
+        else:
+            work = self.work(now)
         if response and response.warnings:
             self._note_skipped(response)
         while True:
@@ -48,21 +58,21 @@ class Pausing:
                 request = next(work) if response is None else work.send(response)
             except StopIteration:
                 return
-            _, found = self._handler.begin(request)
-            if not isinstance(found, Response):
-                found.add_done_callback(lambda _: self._notify())
-                self._paused = work, found
+            _, outcome = self._handler.begin(request)
+            if not isinstance(outcome, Response):
+                outcome.add_done_callback(lambda _: self._notify())
+                self._paused = work, outcome
                 return
-            response = found
+            response = outcome
             yield
 
     def _note_skipped(self, response: Response) -> None:
-        """Nobody else reads the warnings that a component gets."""
+        """Log each warning about a skipped webhook once, since the user never sees a component's responses."""
         for warning in response.warnings:
             if warning.startswith(SKIPPED) and warning not in self._noted:
                 self._noted.add(warning)
                 self._warn(f"warning for {self.user_agent}: {warning}")
 
     def next_time(self) -> float | None:
-        """When there is something to do although nothing changes, or None."""
+        """Return the time of the process's next timer, or None if it has none or is paused."""
         return None if self._paused else self._process.next_time()

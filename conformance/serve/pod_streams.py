@@ -1,4 +1,9 @@
-"""The kubelet's part of `logs` and `exec`. It begins when the API server has authorized and validated the request."""
+"""Serves `kubectl logs` and `kubectl exec` for the pods of `kubeproof serve`, in the role of the kubelet.
+
+No container really runs, so the output is scripted by a stand-in (impl/node/stand_in.py). application.py calls this module
+after the API server has authorized and validated the request. It checks the container's state, applies options such as
+`tailLines` and `follow`, and reports errors in the kubelet's words.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +46,10 @@ class PodStreams:
         self.is_stopping = False
 
     async def serve(self, request: Request, code: int, scope: Mapping[str, Any], receive: Receive, send: Send) -> bool:
-        """Respond to a request to which the API server has responded with a code, if it is for a kubelet. Raises ApiError."""
+        """Serve a `log` or `exec` request whose `code` shows that the API server has accepted it.
+
+        Return whether it was served. Raises ApiError.
+        """
         found = PATH.fullmatch(request.path)
         if not found or code != ACCEPTED[found[2]]:
             return False
@@ -65,7 +73,7 @@ class PodStreams:
         return True
 
     def _container(self, path: str, name: str) -> Container | None:
-        """The container of this name, or the only one. None if no kubelet has reported it."""
+        """Return the container of this name, or the only one. Return None if no kubelet has reported it."""
         response = self._handle(Request("GET", path))
         if response.code != 200:
             return None
@@ -77,7 +85,7 @@ class PodStreams:
         return next((Container(pod, *pair) for pair in pairs), None)
 
     def _logs(self, container: Container, request: Request) -> bytes:
-        """The logs of the present or the previous run (kubelet.go, validateContainerLogStatus)."""
+        """Return the logs of the current or the previous run (kubelet.go, validateContainerLogStatus)."""
         state = container.status.get("state", {})
         previous = container.status.get("lastState", {}).get("terminated")
         run = previous if request.is_set("previous") else state.get("running") or state.get("terminated") or previous
@@ -85,7 +93,8 @@ class PodStreams:
             raise bad_request(f"previous terminated {container} not found")
         if run is None:
             reason = state.get("waiting", {}).get("reason", "")
-            reason = "trying and failing to pull image" if reason == "ImagePullBackOff" else reason
+            if reason == "ImagePullBackOff":
+                reason = "trying and failing to pull image"
             raise bad_request(f"{container} is waiting to start: {reason}")
         prefix = f"{run.get('startedAt')} " if request.is_set("timestamps") else ""
         lines = [prefix + line for line in self._stand_in.logs(container.pod, container.spec).splitlines(keepends=True)]

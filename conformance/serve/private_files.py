@@ -1,4 +1,7 @@
-"""Files with tokens or Secrets are for their owner only, also those that were there before."""
+"""Restricts a file to its owner (mode 0600) before `kubeproof serve` writes tokens or Secrets to it.
+
+Creating the kubeconfig or the trace with a strict mode is not enough, because the file may already exist with a wider one.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Prepares the process of a server for many connections and many objects."""
+"""Process-wide tuning for a long-running server: the limit of open files, and the thresholds of garbage collection.
+
+Python's defaults do not suit `kubeproof serve`, which holds a connection for every watch and millions of long-lived objects.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ GARBAGE_THRESHOLDS = 100_000, 20, 100
 
 
 def raise_limit_of_open_files() -> None:
-    """Each watch has a connection, and the soft limit of macOS is 256. Go's runtime raises it, too, for etcd and Kubernetes."""
+    """Raise the soft limit of open files, which is 256 on macOS. Go's runtime does the same for etcd and Kubernetes."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     for wanted in (hard, OPEN_MAX):
         if wanted > soft >= 0:

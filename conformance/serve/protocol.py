@@ -1,6 +1,8 @@
-"""HTTP/1.1 with as few writes as possible: TLS makes a record of each, and the system a packet.
+"""A subclass of uvicorn's HTTP/1.1 protocol, with three additions that `kubeproof serve` needs.
 
-A request to upgrade the connection has `take_over` in its scope. Each request has `tls` there, the SSLObject of its connection.
+- Writes are coalesced. Otherwise the head, the body and the end of a response would each be a TLS record and a packet.
+- A request to upgrade has `take_over` in its ASGI scope, which hands over the raw connection for WebSocket or SPDY.
+- Every request has `tls` in its scope, the SSLObject of its connection.
 """
 
 from __future__ import annotations
@@ -12,7 +14,7 @@ from typing import Any, cast
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 
 WAITING_MAX = 1 << 16
-"""Bytes that are written at once without waiting for more."""
+"""The number of buffered bytes above which they are written immediately."""
 
 TakeOver = Callable[[], tuple[asyncio.StreamReader, asyncio.Transport]]
 """Ends HTTP on a connection, and returns its two directions."""
@@ -25,18 +27,18 @@ def encode_switch(protocol: str, *headers: str) -> bytes:
 
 
 class Protocol(HttpToolsProtocol):
-    """Writes head, body and end of an answer together."""
+    """The protocol of one connection."""
 
     _upgraded: asyncio.StreamReader | None = None
 
     def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
-        """Begin with a new connection."""
+        """Wrap the transport of a new connection."""
         super().connection_made(transport)
         self._tls = transport.get_extra_info("ssl_object")
         self.transport = cast(asyncio.Transport, _Joining(transport, self.loop))
 
     def on_headers_complete(self) -> None:
-        """Begin with a request."""
+        """Extend the scope of a request, before the application gets it."""
         scope = cast(dict[str, Any], self.scope)
         scope["tls"] = self._tls
         if self.parser.should_upgrade():
@@ -51,7 +53,7 @@ class Protocol(HttpToolsProtocol):
             self._upgraded.feed_data(data)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """End with the connection."""
+        """Tell the reader of an upgraded connection that it has ended."""
         if self._upgraded is not None:
             self._upgraded.feed_eof()
         super().connection_lost(exc)
@@ -65,7 +67,7 @@ class Protocol(HttpToolsProtocol):
 
 
 class _Joining:
-    """Writes what is written in one step of the event loop at the end of the step."""
+    """Buffers the writes of one iteration of the event loop, and sends them together."""
 
     def __init__(self, transport: asyncio.Transport, loop: asyncio.AbstractEventLoop) -> None:
         self._transport = transport

@@ -1,4 +1,8 @@
-"""Writes what an API server does as a Run (docs/run-format.md). Its requests can be sent again, with the same answers."""
+"""Writes the trace of `kubeproof serve --out`: every request, response, watch event, webhook call and compaction.
+
+handler.py calls it as these happen. The header has the server's seed, and each request the server's time. So `kubeproof check`
+can replay the requests and must get the same responses (answers/apiserver/run.py). docs/run-format.md describes the file.
+"""
 
 from __future__ import annotations
 
@@ -24,11 +28,11 @@ from kubeproof.impl.apiserver.webhook_calls import Call, Result
 
 SERVER = "kube-apiserver"
 BODY_MAX = 4 * 1024 * 1024
-"""Lines of a Run have a greatest length. Longer bodies, such as lists of thousands of pods, are left out."""
+"""The largest body that is recorded, since lines of a Run are limited. A list of thousands of pods is omitted."""
 
 
 class Recording:
-    """Without a file nothing is written. The options are what the server begins with."""
+    """The writer of one trace. Without a file it does nothing. The options are the server's initial settings."""
 
     def __init__(self, file: LineSink | None, options: Options) -> None:
         header = Header(system="apiserver", source="kubeproof serve", options=msgspec.to_builtins(options))
@@ -36,7 +40,7 @@ class Recording:
         self._begun = time.monotonic()
 
     def request(self, number: int, now: str, request: Request, *, skips_webhooks: bool = False) -> None:
-        """A request that is about to be answered. `now` is the time as metadata shows it."""
+        """Record a request. `now` is the server's time, in the format of object metadata."""
         if self._writer:
             body = shown_body(request.body) if request.body else UNSET
             args = RequestArgs(
@@ -52,7 +56,7 @@ class Recording:
             self._writer.write(run_events.Request(actor=client or "client", time_ms=self._time_ms(), args=args))
 
     def response(self, number: int, response: Response) -> None:
-        """The response to a request."""
+        """Record the response to a request."""
         if self._writer:
             body = (
                 b"" if response.body is None or isinstance(response.body, Watch | bytes) else msgspec.json.encode(response.body)
@@ -61,30 +65,30 @@ class Recording:
             self._writer.write(run_events.Response(actor=SERVER, time_ms=self._time_ms(), args=args))
 
     def events(self, number: int, now: str, events: Iterable[Event]) -> None:
-        """Events of the watch that a request has opened."""
+        """Record events of the watch that a request has opened."""
         if self._writer:
             for event in events:
                 args = WatchEventArgs(number=number, time=now, type=event.type, object=event.object)
                 self._writer.write(run_events.WatchEvent(actor=SERVER, time_ms=self._time_ms(), args=args))
 
     def calls(self, number: int, calls: Iterable[Call]) -> None:
-        """The calls of webhooks for which a request or a watch waits."""
+        """Record the webhook calls for which a request or a watch waits."""
         if self._writer:
             for call in calls:
                 body = msgspec.json.encode(call.review)
-                shown = Raw(body) if len(body) <= BODY_MAX else UNSET
-                args = run_events.WebhookRequestArgs(number=number, webhook=call.webhook, url=call.url, body=shown)
+                recorded = Raw(body) if len(body) <= BODY_MAX else UNSET
+                args = run_events.WebhookRequestArgs(number=number, webhook=call.webhook, url=call.url, body=recorded)
                 self._writer.write(run_events.WebhookRequest(actor=SERVER, time_ms=self._time_ms(), args=args))
 
     def results(self, number: int, calls: Iterable[Call], results: Iterable[Result]) -> None:
-        """What has become of these calls."""
+        """Record the results of webhook calls."""
         if self._writer:
             for call, result in zip(calls, results, strict=True):
                 args = run_events.WebhookResponseArgs(number=number, outcome=result.outcome, code=result.code, text=result.text)
                 self._writer.write(run_events.WebhookResponse(actor=call.webhook, time_ms=self._time_ms(), args=args))
 
     def compaction(self, revision: int) -> None:
-        """The store forgets the states before a revision."""
+        """Record that the store drops its history before a revision."""
         if self._writer:
             args = CompactArgs(revision=revision)
             self._writer.write(run_events.Compact(actor=SERVER, time_ms=self._time_ms(), args=args))

@@ -1,6 +1,8 @@
-"""Sends the result of `exec` over WebSocket or SPDY (apimachinery, pkg/util/remotecommand/constants.go).
+"""The server side of the `kubectl exec` protocol, over WebSocket or SPDY (apimachinery, pkg/util/remotecommand/constants.go).
 
-The result is known before the connection is upgraded, so the server only writes a few frames and discards what the client sends.
+`kubeproof serve` runs no containers, so pod_streams.py knows a command's output and exit code before the connection is
+upgraded. That allows a very small implementation: it writes one frame for each of stdout, stderr and the exit status, and
+discards whatever the client sends.
 """
 
 from __future__ import annotations
@@ -20,8 +22,11 @@ from kubeproof.impl.node.stand_in import Executed
 V4 = "v4.channel.k8s.io"
 V5 = "v5.channel.k8s.io"
 CHANNELS = {"stdout": 1, "stderr": 2, "error": 3}
-SYN_STREAM, SYN_REPLY, FIN = 0x8003_0001, 0x8003_0002, 1 << 24
-"""The first word of these control frames in SPDY 3, and the flag of a stream's last frame."""
+# The first word of these control frames in SPDY 3.
+SYN_STREAM = 0x8003_0001
+SYN_REPLY = 0x8003_0002
+FIN = 1 << 24
+"""The flag of a stream's last frame. The 24 bits below it are the frame's length."""
 TIMEOUT_S = 10
 """How long a client may take to open its streams, read the result and close the connection."""
 
@@ -58,7 +63,7 @@ def _status(code: int) -> bytes:
 
 
 async def _over_websocket(contents: Mapping[str, bytes], version: str, headers: Mapping[str, str], socket: WebSocket) -> None:
-    """The first byte of each message is the number of its channel."""
+    """Send one message for each channel. Its first byte is the channel's number."""
     socket.accept(headers, version)
     for name, content in contents.items():
         socket.send(BINARY, bytes([CHANNELS[name]]) + content)
@@ -70,12 +75,15 @@ async def _over_websocket(contents: Mapping[str, bytes], version: str, headers: 
 async def _over_spdy(
     contents: Mapping[str, bytes], flags: Collection[str], reader: asyncio.StreamReader, transport: asyncio.Transport
 ) -> None:
-    """Streams are recognised by the order in which client-go opens them (tools/remotecommand/v2.go and v3.go)."""
+    """Accept the streams and send their contents. They come in client-go's order (tools/remotecommand/v2.go and v3.go)."""
     transport.write(encode_switch("SPDY/3.1", f"X-Stream-Protocol-Version: {V4}"))
-    opened = [name for name in ("error", "stdin", "stdout", "stderr") if name in contents or name == "stdin" in flags]
+    has_stdin = "stdin" in flags
+    opened = [name for name in ("error", "stdin", "stdout", "stderr") if name in contents or (name == "stdin" and has_stdin)]
+    if "tty" in flags:
+        opened.append("resize")
     streams = dict[str, int]()
     headers = zlib.compressobj()
-    for name in [*opened, *(["resize"] if "tty" in flags else [])]:
+    for name in opened:
         kind = 0
         while kind != SYN_STREAM:
             kind, length = struct.unpack("!II", await reader.readexactly(8))

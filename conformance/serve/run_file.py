@@ -1,4 +1,9 @@
-"""The file of `--out`. It may have tokens and Secrets of this cluster, so only its owner may read it. It has none of others."""
+"""Opens the trace files of `kubeproof serve`: the redacted one of `--out`, and optionally a complete one.
+
+A trace may contain tokens and Secrets of this cluster, so only its owner may read it. Credentials that a client meant for
+another server are never recorded. After a failed write the file accepts no more lines, because a trace with a gap would look
+like a wrong one.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +45,7 @@ class RunFile:
 
 
 class Both(NamedTuple):
-    """Takes the lines of a Run for two files."""
+    """Writes each line to two files."""
 
     one: LineSink
     other: LineSink
@@ -86,5 +91,5 @@ def open_runs(path: str | None, complete_path: str | None) -> Iterator[tuple[Lin
 
 
 def rejected(request: Request) -> Request:
-    """What a Run has of a request whose token is rejected, which may be meant for another cluster. It gets 401, too."""
+    """Return a request without its rejected token and its body, which may be meant for another cluster. It still gets 401."""
     return request._replace(headers={**request.headers, "authorization": "rejected"}, body=b"")

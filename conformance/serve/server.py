@@ -1,4 +1,9 @@
-"""Runs the API server on a port until it is stopped."""
+"""The entry point of `kubeproof serve`: assembles a cluster with one API server, and serves it until it is stopped.
+
+`run` opens the port, the store and the trace, and writes a kubeconfig with a new certificate and token. It starts the built-in
+components, applies the manifests of `--apply`, and lets the cluster converge. Only then does it accept HTTPS requests and
+report that it is ready.
+"""
 
 from __future__ import annotations
 
@@ -98,7 +103,7 @@ def run(options: Options, ready: Callable[[str, Path], None], until: Event | Non
         write_kubeconfig(kubeconfig, {NAME: url}, identity.certificate, token)
 
         starts = options.components(root_ca=identity.certificate.decode(), hashed=hashed, release=options.release)
-        components = Components([partial(Pausing, each, handler) for each in starts], handler, time.time)
+        components = Components([partial(Pausing, starter, handler) for starter in starts], handler, time.time)
         components.converge(syncs=True)
         for manifest in options.manifests:
             apply(manifest, lambda request: handler.handle(request)[1])

@@ -1,7 +1,11 @@
-"""Posts reviews to webhooks. It connects to this machine only, unless other networks are allowed.
+"""The HTTP client with which `kubeproof serve` calls admission and conversion webhooks.
 
-Whoever may create a webhook configuration chooses the URL, so each address is checked after its name is resolved, and the
-connection is made to the checked address. The same goes for each redirect.
+It follows kube-apiserver in TLS verification, redirects and the wording of errors. A failed call is a result, not an exception,
+since the webhook's `failurePolicy` decides what follows.
+
+Anyone who may create a webhook configuration chooses the URL, so the client connects only to loopback and to allowed networks
+(destinations.py). Each address is checked after its name is resolved, and the connection is made to that very address. The same
+goes for each redirect.
 """
 
 from __future__ import annotations
@@ -69,7 +73,7 @@ class _Response:
 
 async def _addresses(host: str) -> Sequence[str]:
     found = await asyncio.get_running_loop().getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    return [str(each[4][0]) for each in found]
+    return [str(entry[4][0]) for entry in found]
 
 
 class WebhookClient:
@@ -86,7 +90,7 @@ class WebhookClient:
         """The open connections without a call, by their address and by all that their verification has depended on."""
 
     async def results(self, calls: Sequence[Call], end: float) -> list[Result]:
-        """Make calls at the same time, but not beyond a time of the running loop. Whatever goes wrong is a result, too."""
+        """Make calls concurrently, until the loop's time `end` at the latest. A failure is a result, too."""
         if asyncio.get_running_loop().time() < end:
             with suppress(TimeoutError):
                 async with asyncio.timeout_at(end):
@@ -112,6 +116,7 @@ class WebhookClient:
             return Result("failed", str(error) or "connection closed")
 
     async def _posted(self, call: Call) -> Result:
+        """Post a review, and follow redirects."""
         first = url = urlsplit(call.url)
         names = [first.hostname or ""]
         if call.service:
@@ -128,7 +133,8 @@ class WebhookClient:
             if code not in (301, 302, 303, 307, 308) or not response.location:
                 return Result("responded", _text(response.body), code)
             url = urlsplit(urljoin(url.geturl(), response.location))
-            body = body if code >= 307 else b""
+            if code < 307:  # Only 307 and 308 repeat the POST. The others turn it into a GET.
+                body = b""
         raise _Failed(f"stopped after {REDIRECTS_MAX} redirects")
 
     async def _send(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool, body: bytes) -> _Response:
@@ -141,11 +147,11 @@ class WebhookClient:
         return await _exchanged(await self._connected(url, names, call, is_first), url, body, idle)
 
     async def _connected(self, url: SplitResult, names: Sequence[str], call: Call, is_first: bool) -> Streams:
-        """A connection to the first address that accepts one. The certificate must be valid for one of the names."""
+        """Connect to the first allowed address that accepts. The certificate must be valid for one of the names."""
         host = url.hostname or ""
         port = url.port or PORTS[url.scheme]
         found = await self._resolve(host)
-        allowed = [each for each in found if self._destinations.allows(each)]
+        allowed = [address for address in found if self._destinations.allows(address)]
         if not allowed:
             reason = f"{host} ({', '.join(found)}) is not on this machine; allow its network with {self._destinations.option}"
             if call.webhook not in self._noted:  # with the failurePolicy Ignore no client is told
@@ -162,20 +168,21 @@ class WebhookClient:
                     return await self._connect(address, port, **tls)
                 except OSError as error:
                     errors.append(error)
-        if shown := next((each for each in errors if isinstance(each, ssl.SSLError)), None):
-            raise shown
+        if tls_error := next((failure for failure in errors if isinstance(failure, ssl.SSLError)), None):
+            raise tls_error
         problem = "connection refused" if isinstance(errors[0], ConnectionRefusedError) else str(errors[0]) or "EOF"
         raise _Failed(f"dial tcp {allowed[0]}:{port}: connect: {problem}")
 
 
 @lru_cache(32)
 def _tls(ca_bundle: str, is_trusted: bool) -> ssl.SSLContext:
-    """Verifies as Go does: any certificate of the bundle may end a chain, and a common name is no name of a host."""
+    """Return a context that verifies as Go does: any certificate of the bundle may end a chain, and a CN is no host name."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     context.hostname_checks_common_name = False
     if is_trusted:
-        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
     elif not ca_bundle:
         context.load_default_certs()
     else:
@@ -219,7 +226,7 @@ async def _exchanged(streams: Streams, url: SplitResult, body: bytes, idle: list
 
 
 def _text(body: bytes | bytearray) -> str:
-    """The body; only its beginning if it is no JSON, which nobody reads further."""
+    """Decode a body. One that is not JSON is truncated, since only its start is ever quoted."""
     try:
         json.loads(text := body.decode())
     except (ValueError, RecursionError):

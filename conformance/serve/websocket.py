@@ -1,4 +1,8 @@
-"""The server's side of a WebSocket (RFC 6455) on which the client has nothing to say."""
+"""A minimal server side of WebSocket (RFC 6455), for connections on which only the server sends data.
+
+`kubeproof serve` uses it for watches (application.py) and for `kubectl exec` (remote_command.py). It does the handshake, sends
+unfragmented messages and responds to pings. The client's messages are discarded.
+"""
 
 from __future__ import annotations
 
@@ -12,9 +16,14 @@ from itertools import cycle
 from kubeproof.conformance.serve.protocol import encode_switch
 
 GUID = b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
-"""Section 1.3."""
-TEXT, BINARY, CLOSE, PING, PONG = 0x81, 0x82, 0x88, 0x89, 0x8A
-"""The first byte of a frame that is a whole message."""
+"""The constant of the handshake (RFC 6455, section 1.3)."""
+# The first byte of a frame that is a whole message.
+TEXT = 0x81
+BINARY = 0x82
+CLOSE = 0x88
+PING = 0x89
+PONG = 0x8A
+
 NORMAL_CLOSURE = 1000
 MASKED = 0x80
 

@@ -85,7 +85,7 @@ class Operator(NamedTuple):
     configuration: str = ""
     """A scheduler's configuration as JSON: the file that `{configuration}` names. It may contain `{kubeconfig}`."""
     surroundings: Surroundings | None = None
-    """Those of the pod in which it runs if the system allows that. A component of the control plane has none."""
+    """The network and stubs of its pod, if the system supports pods. A component of the control plane has none."""
     release: Release = MIXED
     """The release of the cluster around it."""
 

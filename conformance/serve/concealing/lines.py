@@ -1,4 +1,9 @@
-"""Hides the confidential values in each line of a Run, on its way to the file."""
+"""Filters that redact each line of a trace of `kubeproof serve` on its way to the file.
+
+`ConcealedRun` is for the trace of an API server or a cluster. It knows where each kind of event has a body or an object, and
+passes those to messages.py and values.py. `ConcealedHistory` is for the trace of etcd, where each stored Kubernetes object
+becomes a single placeholder. Both mark the header, so that `kubeproof check` knows of the redaction.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,7 @@ class ConcealedRun:
         self.values = Values()
         self._file = file
         self._paths: dict[int, str] = {}
-        """Those of watches, and of the requests without a response yet."""
+        """The paths of watches and of requests without a response yet, by the request's number."""
 
     def write(self, line: bytearray, /) -> None:
         """Append a line without its confidential values."""
@@ -81,7 +86,7 @@ class ConcealedRun:
             args["body"] = conceal_response(self.values, path, args["body"])
 
     def _conceal_audit_event(self, event: Json) -> None:
-        """A watch may show what a component has written before this event does, so all counts as sent."""
+        """Redact an audit event. All of it counts as sent, since a watch may deliver a component's write before this event."""
         request = conceal_request(self.values, Request.to("GET", event["requestURI"]))
         event["requestURI"] = request.url
         if "requestObject" in event:
@@ -108,7 +113,7 @@ class ConcealedHistory:
 
     def _conceal(self, value: Any, key: str = "") -> Any:
         if isinstance(value, dict):
-            return {name: self._conceal(each, name) for name, each in value.items()}
+            return {name: self._conceal(child, name) for name, child in value.items()}
         if isinstance(value, list):
             return [*map(self._conceal, value)]
         if key == "value" and isinstance(value, str) and _is_object(value):

@@ -1,4 +1,9 @@
-"""Hides the confidential values in what clients and webhooks send, in each encoding, and in the responses of the server."""
+"""Redacts whole API messages for the trace of `kubeproof serve`: requests, responses, and the reviews of webhooks.
+
+values.py redacts plain JSON objects, but a confidential value can travel in other forms: in protobuf, a JSON Patch, a field
+selector, the command of `exec`, or a webhook's base64 patch. This module unpacks each form, redacts it, and encodes it so that
+a replay behaves alike. Error messages and table cells that may quote such a value are omitted.
+"""
 
 from __future__ import annotations
 
@@ -81,7 +86,7 @@ def _conceal_body(values: Values, request: Request) -> tuple[bytes, str]:
 
 
 def _conceal_json_patch(values: Values, patch: bytes, *, is_secret: bool) -> bytes:
-    """Raises ValueError."""
+    """Redact the values in the operations of a JSON Patch. Raises ValueError."""
 
     def conceal_operation(operation: Any) -> Any:
         match operation:
@@ -99,6 +104,7 @@ def _conceal_json_patch(values: Values, patch: bytes, *, is_secret: bool) -> byt
 def _conceal_at(values: Values, pointer: str, value: Any, *, is_secret: bool) -> Any:
     """Conceal a value as it would be in an object, at a JSON pointer."""
     keys = [key.replace("~1", "/").replace("~0", "~") for key in pointer.split("/")[1:]]
+    # Wrap the value in the objects and lists of its path, redact that, and unwrap it again.
     for key in reversed(keys):
         value = [value] if key == "-" or INDEX.fullmatch(key) else {key: value}
     value = values.conceal(value, is_secret=is_secret)
@@ -118,9 +124,9 @@ def _change_json(body: bytes, change: Callable[[Any], Any], write: Callable[[Any
 def _encode(value: Any, write: Callable[[Any], str] = compact_json) -> str:
     """Write JSON with what the server also reads: repeated fields, and the notation of numbers."""
     if isinstance(value, dict):
-        return "{" + ",".join(f"{write(key)}:{_encode(each, write)}" for key, each in members(value)) + "}"
+        return "{" + ",".join(f"{write(key)}:{_encode(child, write)}" for key, child in members(value)) + "}"
     if isinstance(value, list):
-        return "[" + ",".join(_encode(each, write) for each in value) + "]"
+        return "[" + ",".join(_encode(child, write) for child in value) + "]"
     return value.literal if isinstance(value, Number) else write(value)
 
 
@@ -154,12 +160,11 @@ def conceal_response(values: Values, path: str, body: Any, *, is_sent: bool = Fa
     match body:
         case {"apiVersion": "v1", "kind": "Status", "status": "Failure", "message": str(message)}:
             return _omit_messages(body) if message.startswith(UNREADABLE) or values.may_quote(message) else body
-        case {"apiVersion": "meta.k8s.io/v1" | "meta.k8s.io/v1beta1", "kind": "Table", "rows": list(rows)} if find_kind(path) in (
-            "",
-            "Event",
-        ):
-            word_min = WORD_MIN if find_kind(path) else 1  # The columns of a custom kind may show any field.
-            body = body | {"rows": [row | {"cells": _omit_cells(values, row["cells"], word_min)} for row in rows]}
+        case {"apiVersion": "meta.k8s.io/v1" | "meta.k8s.io/v1beta1", "kind": "Table", "rows": list(rows)}:
+            kind = find_kind(path)
+            if kind in ("", "Event"):
+                word_min = WORD_MIN if kind else 1  # The columns of a custom kind may show any field.
+                body = body | {"rows": [row | {"cells": _omit_cells(values, row["cells"], word_min)} for row in rows]}
     return values.conceal(body, is_sent=is_sent)
 
 
@@ -168,9 +173,11 @@ def _omit_cells(values: Values, cells: list[Any], word_min: int) -> list[Any]:
 
 
 def _omit_messages(status: dict[str, Any]) -> dict[str, Any]:
-    """The reasons and the fields stay, except a field that names an element by its value, as in .spec.args[="-v"]."""
+    """Omit the messages of a Status, and any field path that names an element by its value, as in .spec.args[="-v"]."""
     omitted = status | {"message": OMITTED}
     if causes := status.get("details", {}).get("causes"):
-        shown = [{name: OMITTED if name == "message" or "=" in text else text for name, text in each.items()} for each in causes]
-        omitted["details"] = status["details"] | {"causes": shown}
+        redacted = [
+            {name: OMITTED if name == "message" or "=" in text else text for name, text in cause.items()} for cause in causes
+        ]
+        omitted["details"] = status["details"] | {"causes": redacted}
     return omitted

@@ -1,4 +1,11 @@
-"""Hides the confidential values in objects and merge patches, and the messages that may quote them."""
+"""Replaces the confidential values in a JSON object or merge patch by placeholders, for the trace of `kubeproof serve`.
+
+objects/confidential.py says which fields are confidential, such as the data of Secrets and the arguments of containers. This
+module also finds their copies: in kubectl's last-applied annotation, in managedFields, and in the defaults and enums of a CRD's
+schema. Free text (*prose*), such as an Event's message, is replaced if it shares a word with a hidden value.
+
+A placeholder keeps the type and the validity of its value, so that the redacted trace can be replayed.
+"""
 
 from __future__ import annotations
 
@@ -29,10 +36,10 @@ Keys = tuple[str, str]
 """The last two names on the way to a value, without the positions in lists."""
 ROOT = ("", "")
 PROSE = frozenset({"message", "note", "warnings", "kubernetes.io/change-cause"})
-"""The fields with text for people."""
+"""The fields with free text."""
 WORD = re.compile(r"[^\W_]+")
 WORD_MIN = 4
-"""Values share shorter words with most messages."""
+"""The shortest word that counts as a quotation. Values share shorter ones with most messages."""
 NAMES = frozenset(name.lower() for name in FIELDS | DATA)
 """A message that shows a part of an object has the name of the field, also if the value is short."""
 
@@ -47,13 +54,13 @@ class Values:
         self._placeholders = Placeholders()
         self._words: set[str] = set()
         self._prose: dict[str, str] = {}
-        """What each text for people has become. That must not change when later values have one of its words."""
+        """What each free text has become. That must not change when a later value has one of its words."""
         self._is_sent = True
 
     def conceal(self, value: Any, *, is_secret: bool = False, is_sent: bool = True) -> Any:
-        """Return a copy without confidential values. It `is_secret` if it is a Secret or its patch, which need not say so.
+        """Return a redacted copy. `is_secret` marks a Secret or a patch of one, which need not name its kind.
 
-        Unless the value `is_sent` to the server, text for people that no client has sent is kept: a replay writes it again.
+        Unless the value `is_sent` to the server, free text that no client has sent is kept: a replay generates it again.
         """
         self._is_sent = is_sent
         try:
@@ -62,7 +69,7 @@ class Values:
             return OMITTED
 
     def conceal_prose(self, text: str) -> str:
-        """Return a text for people, or a placeholder if it may quote a hidden value."""
+        """Return a free text, or a placeholder if it may quote a hidden value."""
         if text not in self._prose:
             self._prose[text] = self._placeholders.replace(text) if self.may_quote(text) else text
         return self._prose[text]
@@ -85,9 +92,9 @@ class Values:
     def _conceal(self, value: Any, keys: Keys, *, is_item: bool = False, is_secret: bool = False) -> Any:
         if isinstance(value, dict):
             kind = "Secret" if is_secret else value.get("kind")
-            return _map_members(value, lambda key, each: self._conceal_member(kind, keys, key, each))
+            return _map_members(value, lambda key, child: self._conceal_member(kind, keys, key, child))
         if isinstance(value, list):
-            return [self._conceal(each, keys, is_item=True, is_secret=is_secret) for each in value]
+            return [self._conceal(child, keys, is_item=True, is_secret=is_secret) for child in value]
         if isinstance(value, str):
             return self._conceal_text(value, keys, is_item=is_item)
         if type(value) is int and (is_item or keys[1] == "value") and _find_confidential_value(keys, is_item=is_item):
@@ -133,9 +140,9 @@ class Values:
 
     def _conceal_secret(self, data: Any, *, is_base64: bool) -> Any:
         if isinstance(data, dict):
-            return _map_members(data, lambda key, each: self._conceal_entry(key, each, is_base64=is_base64))
+            return _map_members(data, lambda key, entry: self._conceal_entry(key, entry, is_base64=is_base64))
         if isinstance(data, list):
-            return [self._conceal_entry("", each, is_base64=is_base64) for each in data]
+            return [self._conceal_entry("", entry, is_base64=is_base64) for entry in data]
         return self._conceal_entry("", data, is_base64=is_base64)
 
     def _conceal_entry(self, key: str, value: Any, *, is_base64: bool) -> Any:
@@ -153,7 +160,7 @@ class Values:
         return self.hide(value) if isinstance(value, str) else [self.hide(go_json(value))]
 
     def _hide_content(self, key: str, content: bytes) -> str:
-        """The content has another placeholder than an equal argument, which may be easy to guess."""
+        """Hide the content of a Secret's entry. It gets another placeholder than an equal argument, which may be guessable."""
         if not content:
             return ""
         if content not in self._placeholders:
@@ -167,17 +174,17 @@ class Values:
         def conceal_keyword(keyword: str, value: Any) -> Any:
             match keyword, value:
                 case "properties", dict():
-                    return _map_members(value, lambda name, each: self._conceal_schema(each, (keys[1], name)))
+                    return _map_members(value, lambda name, child: self._conceal_schema(child, (keys[1], name)))
                 case "additionalProperties", _:
                     return self._conceal_schema(value, (keys[1], "*"))
                 case "items", _:
                     return self._conceal_schema(value, keys, is_item=True)
                 case (("allOf" | "anyOf" | "oneOf"), list()):
-                    return [self._conceal_schema(each, keys, is_item=is_item) for each in value]
+                    return [self._conceal_schema(child, keys, is_item=is_item) for child in value]
                 case "not", _:
                     return self._conceal_schema(value, keys, is_item=is_item)
                 case "enum", list():
-                    return [self._conceal(each, keys, is_item=is_item) for each in value]
+                    return [self._conceal(child, keys, is_item=is_item) for child in value]
                 case "default", _:
                     return self._conceal(value, keys, is_item=is_item)
             return value
@@ -185,7 +192,7 @@ class Values:
         return _map_members(schema, conceal_keyword) if isinstance(schema, dict) else schema
 
     def _conceal_field_set(self, fields: Any, keys: Keys) -> Any:
-        """Managed fields name the elements of a set by their values (v:), and those of a map by their keys (k:)."""
+        """Redact managedFields, which name the elements of a set by their values (v:), and those of a map by their keys (k:)."""
         if not fields or not isinstance(fields, dict):
             return fields
         concealed = {}
@@ -209,8 +216,8 @@ class Values:
 def _map_members(value: dict[str, Any], change: Callable[[str, Any], Any]) -> dict[str, Any]:
     """Change each member of an object. Repeated ones stay so, since the server may reject them."""
     if not isinstance(value, Repeated):
-        return {key: change(key, each) for key, each in value.items()}
-    pairs = [(key, change(key, each)) for key, each in value.pairs]
+        return {key: change(key, child) for key, child in value.items()}
+    pairs = [(key, change(key, child)) for key, child in value.pairs]
     repeated = Repeated(pairs)
     repeated.pairs = pairs
     return repeated
