@@ -1,7 +1,11 @@
-"""What to change: remedies with which a violation is gone and no other appears, as patches.
+"""Searches for verified fixes of a violation, and formats them as patches.
 
-A remedy that leaves the violation or causes another has a counterexample of its own, whose remedies are tried on top of it. So
-two replicas get their budget, and the budget gets its spread constraint.
+The `*remedies` modules only guess. `Adviser` applies a guess to the manifests and explores them again, and suggests it only if
+the violation disappears and no new one appears. Otherwise the new counterexample yields further remedies, which are tried on
+top of the first: two replicas get their budget, and the budget gets its spread constraint.
+
+This is a best-first search over combinations of remedies. It is bounded by a number of states rather than by time, so every
+machine gives the same advice.
 """
 
 from __future__ import annotations
@@ -55,7 +59,7 @@ ALTERNATIVES_STATES_MAX = 1_000
 STATES_PER_OBJECT = 3
 """Each exploration first admits all objects, which in the dump of a cluster takes longer than the search."""
 EFFORT = 200_000
-"""For each search with a change, which may have far more states than the original: a few seconds."""
+"""The effort for each search of changed manifests, which may have far more states than the original: a few seconds."""
 
 
 class Advice(NamedTuple):
@@ -86,8 +90,8 @@ class Adviser:
         self._limits = limits
         self._executor = executor
         self._objects = {ref_of(value): value for value in problem.objects}
-        self._asked = {each.event: each for each in outcomes}
-        # Who asks only for a drain must learn that a change blocks the next rollout.
+        self._asked = {outcome.event: outcome for outcome in outcomes}
+        # A user who checks only drains must still learn that a change would block the next rollout.
         self._events = tuple(dict.fromkeys([*self._asked, *DEFAULT_EVENTS]))
         self._outcomes: dict[tuple[str, tuple[Ref, ...], str], Outcome] = {}
         self._states = 0
@@ -110,15 +114,17 @@ class Adviser:
             is_complete = False
             reason = f"the search for one was stopped ({limit}); check this workload alone"
         else:
-            is_complete, reason = True, self._explain_none(counterexample, failures)
-        found.sort(key=lambda each: (not each.keeps_guarantee, not each.values))
+            is_complete = True
+            reason = self._explain_none(counterexample, failures)
+        found.sort(key=lambda suggestion: (not suggestion.keeps_guarantee, not suggestion.values))
         return Advice(found, is_complete, None if found else reason)
 
     def _explain_none(self, counterexample: Counterexample, failures: Sequence[str]) -> str:
         violation = counterexample.violation
-        for loss in self._asked[counterexample.event].losses if self._problem.strict else ():
-            if (loss.property, loss.subject) == (violation.property, violation.subject):
-                return f"{named(loss.subject)} {loss.reason}"
+        if self._problem.strict:
+            for loss in self._asked[counterexample.event].losses:
+                if (loss.property, loss.subject) == (violation.property, violation.subject):
+                    return f"{named(loss.subject)} {loss.reason}"
         if failures:
             return f"of {counted(len(failures), 'change')} explored, none is enough; {failures[0]}"
         cause = next(ending(counterexample), violation.message)
@@ -144,6 +150,7 @@ class Adviser:
             if not queue:
                 return
             chosen = heappop(queue)[2]
+            # A last remedy without objects only carries a drawback (`harm` below). Its combination has been explored already.
             verdict = not chosen[-1].objects or self._verdict(counterexample, _changes(chosen), is_likely=not attempt)
             if verdict is not True:
                 failures.append(f'with "{chosen[-1].what}", {_tell_failure(verdict)}')
@@ -155,7 +162,7 @@ class Adviser:
                 yield chosen
                 # Once something works, only alternatives that are as small are worth their time.
                 longest = len(chosen)
-                queue[:] = sorted(each for each in queue if len(each[2]) <= longest or not each[2][-1].objects)
+                queue[:] = sorted(entry for entry in queue if len(entry[2]) <= longest or not entry[2][-1].objects)
             elif verdict and len(chosen) < longest:
                 extend(chosen, verdict)
 
@@ -163,7 +170,7 @@ class Adviser:
         """Return True if the changes work, the counterexample that refutes them, or False if that remains unknown."""
         group = _affected(counterexample, changes)
         target = _identity(counterexample)
-        others = [each for each in self._events if each != counterexample.event]
+        others = [event for event in self._events if event != counterexample.event]
         for event in (counterexample.event, *others):
             try:
                 # Events share the work of one exploration, but an unlikely change must first pass its own event.
@@ -178,7 +185,7 @@ class Adviser:
                 continue
             before = self._asked.get(event) or self._outcome({}, group, event)
             tolerated = {*map(_identity, before.counterexamples)} - {target}
-            if new := next((each for each in after.counterexamples if _identity(each) not in tolerated), None):
+            if new := next((found for found in after.counterexamples if _identity(found) not in tolerated), None):
                 return new
             is_open = Verdict.UNKNOWN in after.properties.values() or bool(after.reasons)
             if is_open and (event == counterexample.event or not before.reasons):
@@ -186,13 +193,13 @@ class Adviser:
         return True
 
     def _outcome(self, changes: Changes, group: tuple[Ref, ...], event: str, soon: Sequence[str] = ()) -> Outcome:
-        """Return the outcome of an event. If that needs an exploration, it also has the events that are needed `soon`."""
+        """Return the memoized outcome of an event after some changes. An exploration also covers the events needed `soon`."""
         key = _key(changes)
         if (key, group, event) not in self._outcomes:
             self._limits.check()
             if self._states >= STATES_MAX:
                 raise LimitReached(f"{STATES_MAX} states")
-            events = [each for each in dict.fromkeys([event, *soon]) if (key, group, each) not in self._outcomes]
+            events = [name for name in dict.fromkeys([event, *soon]) if (key, group, name) not in self._outcomes]
             problem = replace(self._problem, objects=tuple(self._with(changes).values()))
             for outcome in explore(problem, events, self._limits, executor=self._executor, only=group, effort=EFFORT).outcomes:
                 self._outcomes[key, group, outcome.event] = outcome
@@ -209,7 +216,7 @@ class Adviser:
         changes = _changes(chosen)
         documents = [*self._documents(changes, place_of)]
         events = self._events if chosen[-1].objects else self._asked
-        finished = [each for each in events if not self._outcome(changes, _affected(counterexample, changes), each).reasons]
+        finished = [event for event in events if not self._outcome(changes, _affected(counterexample, changes), event).reasons]
         # Of remedies that differ only in a number, such as the replicas, the last one has replaced the others.
         whats = {re.sub(r" \d+", "", remedy.what): remedy.what for remedy in chosen if remedy.objects}
         return Suggestion(
@@ -250,7 +257,7 @@ class Adviser:
                 body = {"$patch": "delete"}
             elif old is None:
                 comment = "a new object"
-                body = {name: each for name, each in new.items() if name not in head}
+                body = {name: value for name, value in new.items() if name not in head}
             elif ref not in self._stand_ins and changes_only_containers(old, new):  # Custom kinds have no strategic merge.
                 comment = f"merge into {where}, by the container's name (--type strategic)"
                 body = derive_container_patch(old, new)
@@ -282,9 +289,9 @@ def _affected(counterexample: Counterexample, changes: Changes) -> tuple[Ref, ..
 
 
 def _is_mended(counterexample: Counterexample, outcome: Outcome, changes: Changes) -> bool:
-    """Tell a property that holds from one that is no longer checked, as when no pod gets ready any more.
+    """Whether the property really holds now, rather than no longer being checked, as when no pod gets ready any more.
 
-    The exceptions are a spread constraint that has become a preference, and pods that wait for no others any more.
+    It may drop out if a spread constraint has become a preference, or if the pods no longer wait for others.
     """
     violation = counterexample.violation
     if violation.property == "pods_ready" or (violation.property, counterexample.event) == ("rollout_ends", "install"):
@@ -295,7 +302,7 @@ def _is_mended(counterexample: Counterexample, outcome: Outcome, changes: Change
 def _is_excused(counterexample: Counterexample, before: Outcome, after: Outcome) -> bool:
     """Return whether a change has only made the violation unavoidable, as a fourth replica in three zones does."""
     violation = counterexample.violation
-    new = [(each.property, each.subject) for each in after.losses if each not in before.losses]
+    new = [(loss.property, loss.subject) for loss in after.losses if loss not in before.losses]
     return (violation.property, violation.subject) in new
 
 
@@ -304,8 +311,11 @@ def _identity(counterexample: Counterexample) -> tuple[str, str, Ref | None]:
 
 
 def _cost(remedy: Remedy) -> float:
-    """Rank a remedy: a change of a manifest comes before another node, and both before giving something up."""
-    return 2.5 if remedy.drawback else 1.5 if any(ref.kind == "Node" for ref in remedy.objects) else 1.0
+    """Return the cost of a remedy. Editing a manifest is cheaper than adding a node, and both beat weakening a guarantee."""
+    if remedy.drawback:
+        return 2.5
+    adds_node = any(ref.kind == "Node" for ref in remedy.objects)
+    return 1.5 if adds_node else 1.0
 
 
 def _changes(chosen: Sequence[Remedy]) -> dict[Ref, Json | None]:
@@ -313,4 +323,4 @@ def _changes(chosen: Sequence[Remedy]) -> dict[Ref, Json | None]:
 
 
 def _key(changes: Changes) -> str:
-    return json.dumps(sorted(changes.items(), key=lambda each: each[0]), sort_keys=True)
+    return json.dumps(sorted(changes.items(), key=lambda change: change[0]), sort_keys=True)

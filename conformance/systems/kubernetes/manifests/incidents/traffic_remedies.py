@@ -1,4 +1,9 @@
-"""Remedies for the hazards of traffic.py."""
+"""Candidate fixes for workloads that may drop requests (the hazards of `manifests/traffic.py`).
+
+They add a TCP readiness probe or a preStop hook that sleeps, or change labels so that a Service no longer selects the pods of a
+Job. They are proposed when `--forbid` makes such a hazard a violation, and `suggestions` explores each one before it is
+recommended.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +28,7 @@ def traffic_remedies(counterexample: Counterexample, objects: Mapping[Ref, Json]
     hazard = counterexample.violation.property
     ref = counterexample.violation.workloads[0]
     template = template_of(objects[ref]) or {}
-    services = [each for each in objects.values() if each["kind"] == "Service"]
+    services = [value for value in objects.values() if value["kind"] == "Service"]
     for service in find_selecting(services, ref.namespace, _labels(objects[ref])):
         if hazard not in hazards_of(ref.kind, template["spec"], service):
             continue
@@ -48,26 +53,26 @@ def _add_handler(workload: Json, hazard: str, ports: Mapping[str, int | str | No
         seconds = max(1, min(SLEEP_S, pod.get("terminationGracePeriodSeconds", SLEEP_S)))
         what = f"give the container {name} of {named(ref)} a preStop hook that sleeps for {seconds} s"
         change = {"lifecycle": {"preStop": {"sleep": {"seconds": seconds}}}}
-    field = "containers" if any(each["name"] == name for each in pod["containers"]) else "initContainers"
-    containers = [merged(each, change) if each["name"] == name else each for each in pod[field]]
+    field = "containers" if any(container["name"] == name for container in pod["containers"]) else "initContainers"
+    containers = [merged(container, change) if container["name"] == name else container for container in pod[field]]
     yield Remedy(what, {ref: merged(workload, {"spec": {"template": {"spec": {field: containers}}}})})
 
 
 def _separate(objects: Mapping[Ref, Json], job: Ref, service: Json) -> Iterator[Remedy]:
-    """Yield a label that only the serving pods have for the selector, or else another label for the pods of the Job."""
+    """Yield a change that takes a Job's pods out of a Service: a narrower selector if possible, or else a new label for them."""
     ref = ref_of(service)
-    own = _labels(objects[job])
+    job_labels = _labels(objects[job])
     serving = [
         _labels(value)
-        for each, value in objects.items()
-        if each.kind in DECLARING and find_selecting([service], each.namespace, _labels(value))
+        for other, value in objects.items()
+        if other.kind in DECLARING and find_selecting([service], other.namespace, _labels(value))
     ]
-    for key, text in serving[0].items() if serving else ():
-        if own.get(key) != text and all(each.get(key) == text for each in serving):
-            yield Remedy(
-                f"add {key}: {text} to the selector of {named(ref)}", {ref: merged(service, {"spec": {"selector": {key: text}}})}
-            )
-            return
+    if serving:
+        for key, text in serving[0].items():
+            if job_labels.get(key) != text and all(labels.get(key) == text for labels in serving):
+                narrower = merged(service, {"spec": {"selector": {key: text}}})
+                yield Remedy(f"add {key}: {text} to the selector of {named(ref)}", {ref: narrower})
+                return
     key, text = next(iter(service["spec"]["selector"].items()))
     label = f"{text[:59]}-job".lstrip("-")
     change: Json = {"spec": {"template": {"metadata": {"labels": {key: label}}}}}

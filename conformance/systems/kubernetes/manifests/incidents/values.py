@@ -1,4 +1,10 @@
-"""A change of objects as the values of their chart. Keys are guessed by their names, and each guess is rendered."""
+"""Translates a suggested fix into Helm values, such as `replicaCount: 2`.
+
+The user of a chart cannot patch its rendered objects, and templates cannot be inverted. So `ValuesFinder` guesses: for each
+changed field it looks for keys with a matching name among the chart's values, renders the chart with each candidate, and keeps
+the first that produces the change. A key may change other things as well, so `suggestions` then explores what was actually
+rendered.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +27,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json, Re
 GUESSES_MAX = 4
 """So many keys are tried for one field."""
 RENDERINGS_MAX = 60
-"""For all violations of a chart."""
+"""The most renderings of one chart, for all its violations together."""
 STRATEGY = "strategy|updatestrategy|deploymentstrategy|strategytype"
 NAMES = {"replicas": "replicas|replicacount", "strategy": STRATEGY, "updateStrategy": STRATEGY}
 """What charts call a field, in lower case, if not by its own name."""
@@ -43,7 +49,7 @@ class ValuesFinder:
 
     def __init__(self, chart: Path, objects: Sequence[Json], render: Callable[[Json], Sequence[Json]]) -> None:
         self._chart = chart
-        self._objects = {ref_of(each): each for each in objects}
+        self._objects = {ref_of(value): value for value in objects}
         self._render = render
         self._renderings: dict[str, Objects | None] = {}
 
@@ -81,7 +87,7 @@ class ValuesFinder:
         key = json.dumps(values, sort_keys=True)
         if key not in self._renderings and len(self._renderings) < RENDERINGS_MAX:
             try:
-                self._renderings[key] = {ref_of(each): each for each in self._render(values)}
+                self._renderings[key] = {ref_of(rendered): rendered for rendered in self._render(values)}
             except InvalidInput:  # The chart or the API server rejects the guess.
                 self._renderings[key] = None
         return self._renderings.get(key)
@@ -122,12 +128,13 @@ class ValuesFinder:
     def _has_budget(self, ref: Ref, wanted: Json, objects: Objects) -> bool:
         """Return whether a new budget, whatever the chart calls it, protects the pods that the wanted one does."""
         workloads = find_selected(ref, {**objects, ref: wanted}).keys()
-        for each, value in objects.items():
-            if each.kind == BUDGET and each not in self._objects and workloads <= find_selected(each, objects).keys():
+        for other, value in objects.items():
+            if other.kind == BUDGET and other not in self._objects and workloads <= find_selected(other, objects).keys():
                 return bool(value["spec"].get("maxUnavailable") or value["spec"].get("minAvailable"))
         return False
 
     def _switch(self, key: Key, *, is_on: bool) -> Json:
+        """Return the values that turn a section of the chart on or off, such as `enabled: true`."""
         return {name: is_on for name in SWITCHES if (*key, name) in self._keys}
 
     def _adapt(self, key: Key, value: Any) -> Any:

@@ -1,1 +1,6 @@
-"""The searches of a world, what follows from them, and names for what they have found."""
+"""Decides the properties of one group of workloads under one event, for `kubeproof manifests`.
+
+`examination` is the entry point, and chooses the cheapest method that suffices: counting arguments (`bounds`, `replicas`), a
+breadth-first `search` of the states, or random and directed walks (`walkers`). `observation` converts a state to API objects
+for users' invariants, and `narration` gives names to the pods of a path that was found.
+"""

@@ -1,10 +1,13 @@
-"""Bounds: what cannot happen to one workload of many equal pods, by counting instead of a search.
+"""Counting arguments that prove properties of one workload with many identical pods, without searching its states.
 
-The states of a rollout or an upgrade grow with a high power of the replicas. Each method here has an argument that clears a
-property for any number of them. What no argument clears stays suspected, and is looked for by walks and searches of real steps.
-So a bound can never cause a violation. Traits.is_uniform and `find_bounds` list what the arguments assume.
+The states of a rollout or an upgrade grow with a high power of the replicas, so 100 replicas cannot be searched. But it needs
+no search to see that, say, a drain which respects a budget of 90 never takes a Service down. Each method of `Bounds` is such an
+argument, and holds for any number of replicas. `Traits.is_uniform` and `find_bounds` list what they assume.
 
-`comes_to_rest` is always cleared: no pod is preempted, rejected or put back on a node that evicts it, so each pod is replaced
+`examination` treats whatever no argument rules out as a *suspect*, and looks for it with walks and searches of real steps. So a
+bound can never cause a violation to be reported.
+
+`comes_to_rest` is always proven: no pod is preempted, rejected or put back on a node that evicts it, so each pod is replaced
 only as often as the event removes it, and an upgrade may end after any node.
 """
 
@@ -68,9 +71,9 @@ def find_bounds(scope: Scope, effort: Effort) -> Bounds | None:
 def _are_alike(world: World, old: Generation, new: Generation) -> bool:
     """Return whether all pods are created, become ready, and are equal to Services, budgets and the scheduler's filters."""
     templates = [world.templates.of(pod) for pod in {*old.state.waiting, *new.state.waiting}]
-    if any(each.final != AVAILABLE or not {*each.former_services} <= {*each.services} for each in templates):
+    if any(template.final != AVAILABLE or not {*template.former_services} <= {*template.services} for template in templates):
         return False
-    if len({(each.services, each.budgets) for each in templates}) > 1:
+    if len({(template.services, template.budgets) for template in templates}) > 1:
         return False
     rules: list[list[object]] = []
     for generation in (old, new):
@@ -95,15 +98,15 @@ class Bounds:
         self._replicas = len(old.pods)
         self._template = world.templates.of(old.state.waiting[0])
         self._workload = new.workload
-        self._nodes = [ObjectInfo(each) for each in world.inventory.nodes]
+        self._nodes = [ObjectInfo(node) for node in world.inventory.nodes]
         self._installation = Installation(world.scope, world.effort, self._replicas)
-        self._constraints = [each for each in new.constraints if each.selector.matches(new.pods[0].labels)]
+        self._constraints = [constraint for constraint in new.constraints if constraint.selector.matches(new.pods[0].labels)]
         """A constraint that does not select the pods counts none, and restricts nothing but the usable nodes."""
         self._event = world.scope.stages[-1].name
         if self._event == "rollout" and not self._replaces_pods():
             self._event = "install"
-        claims = [world.inventory.storage.claims[each] for each in claims_of(world.inventory, world.group.workloads[0])]
-        self._pins = {PINS[each.reach] for each in claims if each.reach in PINS}
+        claims = [world.inventory.storage.claims[number] for number in claims_of(world.inventory, world.group.workloads[0])]
+        self._pins = {PINS[claim.reach] for claim in claims if claim.reach in PINS}
         changes = [PodChange(None, NOWHERE, pod, 0, in_phase(pod, AVAILABLE)) for pod in old.state.waiting]
         statuses = world.budgets.statuses(world.hosts.changed(old.state, changes))
         self._budgets = {number: statuses[number] for number in self._template.budgets}
@@ -118,25 +121,24 @@ class Bounds:
             topology = self._world.topology
             pod = self._old.state.waiting[0]
             node = topology.number[usable[0].name]
-            if not all(
-                untolerated(self._old.pods[0], strict_taints(topology.infos[node, each])) for each in (CORDONED, UNREACHABLE)
-            ):
-                return False
+            for phase in (CORDONED, UNREACHABLE):
+                if not untolerated(self._old.pods[0], strict_taints(topology.infos[node, phase])):
+                    return False
             if not self._world.expires[pod, node, UNREACHABLE]:
                 return False
         return self._has_node(NO_NODES, self._replicas) or not self._installation.may_stall()
 
     @property
     def promise(self) -> Promise:
-        """What is true after the installation."""
-        budgets = [(number, each.desired) for number, each in self._budgets.items() if each.desired <= self._replicas]
+        """The Services and budgets that are healthy after the installation, and so must stay healthy."""
+        budgets = [(number, status.desired) for number, status in self._budgets.items() if status.desired <= self._replicas]
         scope = self._world.scope
         floor = count_survivors(scope, scope.stages[-1], self._replicas)
         floors = [(number, floor) for number, required in budgets if floor < required]
         return Promise(self._template.services, (), tuple(budgets), floors=tuple(floors))
 
     def find_suspects(self) -> Iterator[Finding]:
-        """Yield all that no argument clears."""
+        """Yield the possible violations that no argument rules out."""
         group = self._world.group
         ref = group.workloads[0].ref
         if self.promise.services and self._may_lose(self._replicas - 1):
@@ -184,7 +186,7 @@ class Bounds:
         if self._event == "install":
             return 0
         if self._event in ("drain", "upgrade"):
-            return self._replicas - max([0, *[each.desired for each in self._budgets.values()]])
+            return self._replicas - max([0, *[status.desired for status in self._budgets.values()]])
         if self._event != "rollout" or self._recreates:
             return self._replicas
         if self._is_deployment:
@@ -204,11 +206,11 @@ class Bounds:
             return False
         return self._event in ("rollout", "upgrade") or self._may_crowd(self._outages, spare)
 
-    def _may_crowd(self, places: Sequence[Names], most: int) -> bool:
+    def _may_crowd(self, domains: Sequence[Names], most: int) -> bool:
         """Return whether the installation may put more than so many pods on one of these sets of nodes."""
-        if all(self._count_most(each) <= most for each in places):
+        if all(self._count_most(domain) <= most for domain in domains):
             return False
-        return self._installation.may_crowd(places, most)
+        return self._installation.may_crowd(domains, most)
 
     def _count_most(self, nodes: Names) -> int:
         """Return a bound on the pods that are installed on some nodes. No domain is more than maxSkew ahead of another one."""
@@ -216,7 +218,8 @@ class Bounds:
         for constraint in self._constraints:
             domains = self._find_domains(constraint, NO_NODES)
             fullest = (self._replicas + (len(domains) - 1) * constraint.max_skew) // len(domains)
-            bounds.append(fullest * sum(not nodes.isdisjoint(each) for each in domains))
+            touched = [domain for domain in domains if not nodes.isdisjoint(domain)]
+            bounds.append(fullest * len(touched))
         return min(bounds)
 
     # ---- whether each pod finds a node
@@ -235,8 +238,9 @@ class Bounds:
         outages = [NO_NODES] if self._event == "upgrade" and not self._budgets else self._outages
         if self._pins:
             return self._can_return(outages)
-        pods = self._replicas + (self._event == "rollout" and not self._missing_max)
-        return self._is_one_by_one or all(self._has_node(each, pods) for each in outages)
+        needs_surge = self._event == "rollout" and not self._missing_max
+        pods = self._replicas + 1 if needs_surge else self._replicas
+        return self._is_one_by_one or all(self._has_node(outage, pods) for outage in outages)
 
     @property
     def _is_drained(self) -> bool:
@@ -254,7 +258,7 @@ class Bounds:
         """
         if self._event != "rollout" or self._is_deployment or self._missing_max > 1:
             return False
-        is_even = all(each.max_skew == 1 and self._counts_old_pods(each) for each in self._constraints)
+        is_even = all(constraint.max_skew == 1 and self._counts_old_pods(constraint) for constraint in self._constraints)
         return is_even and self._world.group.workloads[0].is_restarted
 
     def _has_node(self, outage: Names, pods: int) -> bool:
@@ -269,16 +273,16 @@ class Bounds:
         if others or len(domains) < constraint.min_domains:
             return False
         share = ceil(pods / len(domains)) if self._counts_old_pods(constraint) else pods
-        return all(self._count_slots(each - outage) >= share for each in domains)
+        return all(self._count_slots(domain - outage) >= share for domain in domains)
 
     def _can_return(self, outages: Sequence[Names]) -> bool:
         """Return whether each pod of a StatefulSet fits again where its volume is."""
         if self._is_one_by_one:
             return True
         key = HOSTNAME if HOSTNAME in self._pins else ZONE
-        homes = [each for each in split_by_label(self._nodes, key) if each & self._new.usable]
+        homes = [domain for domain in split_by_label(self._nodes, key) if domain & self._new.usable]
         slots = min(self._count_slots(home - outage) for home in homes for outage in outages)
-        return all(self._admits_return(each, key) for each in self._constraints) and not self._may_crowd(homes, slots)
+        return all(self._admits_return(constraint, key) for constraint in self._constraints) and not self._may_crowd(homes, slots)
 
     def _admits_return(self, constraint: Constraint, key: str) -> bool:
         """Return whether a constraint over the domains of the volumes lets all pods return.
@@ -306,7 +310,7 @@ class Bounds:
 
     def _find_domains(self, constraint: Constraint, outage: Names) -> list[Names]:
         """Return the domains that the scheduler compares while some nodes are tainted."""
-        keys = {each.key for each in self._new.constraints}
+        keys = {other.key for other in self._new.constraints}
         nodes = [node for node in self._nodes if keys <= node.labels.keys() and constraint.includes(self._new.pods[0], node)]
         if constraint.honors_taints:
             nodes = [node for node in nodes if node.name not in outage]
@@ -318,7 +322,7 @@ class Bounds:
     def _stops_at_first_node(self, constraint: Constraint) -> bool:
         """Return whether an upgrade cannot empty a node, since a constraint over nodes leaves too few places on the others."""
         domains = self._find_domains(constraint, NO_NODES)
-        if self._event != "upgrade" or constraint.honors_taints or any(len(each) > 1 for each in domains):
+        if self._event != "upgrade" or constraint.honors_taints or any(len(domain) > 1 for domain in domains):
             return False
         return self._replicas - sum(map(self._count_most, domains[1:])) > self._missing_max
 

@@ -1,7 +1,13 @@
-"""The examination of one group under one event: which searches are needed, and what follows from them.
+"""Decides the properties of one group of workloads under one event, using the cheapest searches that suffice.
 
-A search that has more runs than the cluster can only clear a property, and one whose runs are all real can only break it. So the
-first kind says what is suspected, and the second looks for just that.
+An over-approximation has more behaviours than the cluster, so it can only prove a property. What it finds is merely a
+*suspect*. A search whose steps are all real then looks for just the suspects, and yields the counterexamples. In order:
+
+1. Counting arguments (`bounds`), or else a search in which similar nodes are *merged*. Both over-approximate.
+2. A search on the real nodes. If other groups compete for capacity, it is *widened* by the placements that they could force.
+3. If that widening made a difference, a search of the group *alone*.
+
+When a search exceeds its effort, walks look for the remaining suspects. `exploration` calls `examine` for each task.
 """
 
 from __future__ import annotations
@@ -30,8 +36,9 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Ref, ref
 GLANCE = 100_000
 """The effort of a first search, after which random walks get their turn."""
 MERGED_MIN = 4 * GLANCE
+"""The least effort that a merged search gets."""
 DIRECTED_MIN = 20 * GLANCE
-"""The directed walks of 100 pods take less."""
+"""The least effort that directed walks get. It is enough for 100 pods."""
 
 
 @dataclass(frozen=True)
@@ -61,7 +68,7 @@ class Examination:
 def examine(
     scope: Scope, event: str, units: int, limits: Limits, reductions: Reductions, services: Collection[Ref] = ()
 ) -> Examination:
-    """Examine a group, with so much effort for each search. With `services`, only whether these stay available."""
+    """Examine a group, with `units` of effort for each search. With `services`, check only whether these stay available."""
     for workload in scope.group.workloads:
         if workload.is_too_large(scope.stages):
             checked = frozenset(applicable(scope))
@@ -70,6 +77,8 @@ def examine(
 
 
 class _Examiner:
+    """Runs the searches of one examination, and tracks what they have ruled out."""
+
     def __init__(self, scope: Scope, units: int, limits: Limits, reductions: Reductions, services: Collection[Ref]) -> None:
         self._scope = scope
         self._units = units
@@ -78,13 +87,14 @@ class _Examiner:
         self._began = process_time()
         self._depth = scope.first_depth
         self._searches: list[Search] = []
-        self._focus: list[Finding] = [("available", each) for each in services]
+        self._focus: list[Finding] = [("available", service) for service in services]
         self._suspects: Collection[Finding] | None = self._focus or None
-        """All that may fail, once it is known that nothing else does."""
+        """The findings that are still possible, or None while nothing has been ruled out."""
         self._promises: Collection[Promise] | None = None
-        """All with which a stage can begin, once they are known."""
+        """Every `Promise` with which a stage can start, or None while these are not all known."""
         self._kept: set[Ref] = set()
         self._real: Search | None = None
+        """The latest search, if all its steps are real. Only such a search yields counterexamples."""
         self._walks_first = False
         """Whether the suspects are likely to fail, in a world that is too large to search."""
         self._doubts = Doubts()
@@ -98,51 +108,55 @@ class _Examiner:
         self._effort.lift()
         paths = self._real.findings.paths if self._real else {}
         counterexamples: list[Counterexample] = []
-        untold = set()
+        unreported = set()
         for finding in filter(self._is_reported, paths):
             assert self._real is not None
             try:
                 counterexamples.append(counterexample(self._real, event, finding, paths[finding]))
             except LimitReached:
                 limit = limit or "a limit was reached while a counterexample was written"
-                untold.add(finding[0])
+                unreported.add(finding[0])
         outages = {
             subject: None
-            for each in self._searches[-1:]
-            for name, subject in each.findings.paths
+            for search in self._searches[-1:]
+            for name, subject in search.findings.paths
             if name == SINGLE_REPLICA and subject
         }
         checked = self._checked(outages)
         doubts = self._doubts
-        open_ = (
-            checked
-            if self._suspects is None
-            else checked & {name for name, subject in self._suspects if (name, subject) not in paths}
-        )
+        if self._suspects is None:
+            undecided = checked
+        else:
+            undecided = checked & {name for name, subject in self._suspects if (name, subject) not in paths}
         is_finished = self._real is not None and self._real.findings.is_complete and self._suspects is not None
         if doubts.has_untried_victims:
             limit = "too many possible victims of a preemption to try each order"
-            open_ = checked
+            undecided = checked
             is_finished = False
-        # If a pod might find no room at all, other groups might also prevent what was found without them.
-        crowded = checked if doubts.is_entangled else open_ if doubts.is_crowded else frozenset()
-        crowded |= {each.violation.property for each in counterexamples if doubts.is_starved}
+        crowded: frozenset[str] = frozenset()
+        if doubts.is_entangled:
+            crowded = checked
+        elif doubts.is_crowded:
+            crowded = undecided
+        if doubts.is_starved:
+            # If a pod might find no capacity at all, other groups might also prevent what was found without them.
+            crowded |= {found.violation.property for found in counterexamples}
         return Examination(
             checked,
             tuple(counterexamples),
             tuple(outages),
             tuple(list_losses(self._scope, self._promises or self._get_promises())),
-            (frozenset() if is_finished else open_) | untold,
+            (frozenset() if is_finished else undecided) | unreported,
             crowded,
             doubts.is_entangled,
             limit,
-            sum(each.findings.states for each in self._searches),
+            sum(search.findings.states for search in self._searches),
             process_time() - self._began,
             frozenset() if doubts.is_entangled or doubts.has_untried_victims else frozenset(self._kept),
         )
 
     def _get_promises(self) -> list[Promise]:
-        return [promise for each in self._searches for promise in each.findings.promises]
+        return [promise for search in self._searches for promise in search.findings.promises]
 
     def _is_reported(self, finding: Finding) -> bool:
         if self._focus:
@@ -176,11 +190,12 @@ class _Examiner:
         self._promises = promises
         group = self._scope.group
         for number, service in enumerate(map(ref_of, group.services)):
-            is_promised = all(number in each.services for each in promises)
+            is_promised = all(number in promise.services for promise in promises)
             if service in group.shared and is_promised and ("available", service) not in findings:
                 self._kept.add(service)
 
     def _searched(self, mode: Mode) -> Search:
+        """Search the group in one mode. Start again with twice the depth whenever that turns out to be too small."""
         while True:
             self._effort.allow(inf)
             search = Search(World(self._scope, self._effort, mode, self._reductions, self._depth))
@@ -214,16 +229,20 @@ class _Examiner:
                 search.walk(self._suspects)
 
     def _checked(self, outages: Collection[Ref]) -> frozenset[str]:
-        """A Service or budget counts if it had the pods that it needs, or if the search has not come so far."""
+        """Return the properties that could have failed.
+
+        Those of Services and budgets count only if one was healthy at the start, or if the search did not get far enough to
+        tell.
+        """
         checked = {*applicable(self._scope)}
         if self._focus:
             checked &= {"available"}
         if self._promises is not None:
             group = self._scope.group
-            promised = {ref_of(group.services[number]) for each in self._promises for number in each.services}
-            singles = {ref_of(group.services[number]) for each in self._promises for number in each.single_services}
+            promised = {ref_of(group.services[number]) for promise in self._promises for number in promise.services}
+            singles = {ref_of(group.services[number]) for promise in self._promises for number in promise.single_services}
             if promised <= group.shared - self._kept and singles <= {*outages}:
                 checked.discard("available")
-            if not any(each.budgets or each.carried_budgets for each in self._promises):
+            if not any(promise.budgets or promise.carried_budgets for promise in self._promises):
                 checked.discard("budget_kept")
         return frozenset(checked)

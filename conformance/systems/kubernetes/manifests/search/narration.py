@@ -1,4 +1,10 @@
-"""Gives names to the pods of a run, so that its moves become steps that people can follow."""
+"""Gives stable names to the pods along a path, and so converts the search's moves into readable `Step`s.
+
+In a state, pods are anonymous numbers. `Narration` follows a path move by move, names each new pod (`web-1`, `web-2`), and
+decides which of several equal pods a change refers to. It also explains why a pod is pending or an eviction is rejected, and
+computes the key by which a replay recognizes a step. `counterexamples` drives it; the sentences come later, from
+`incidents/narratives.py`.
+"""
 
 from __future__ import annotations
 
@@ -49,38 +55,40 @@ EXPLAINED_MAX = 10
 
 
 class _Told(NamedTuple):
+    """The writes of a move, and after it the named pods and the last number that each workload has given to a pod."""
+
     writes: tuple[Write, ...]
     pods: list[Named]
     created: Counter[str]
 
 
 class Narration:
-    """A run so far."""
+    """The current state of a path, with the names of its pods."""
 
     def __init__(self, world: World, state: State, pods: Iterable[Named]) -> None:
         self._world = world
         self.state = state
         self._pods = sorted(pods)
         """The oldest first, apart from those of the first state."""
-        self._taken = {each.name for each in self._pods}
+        self._taken = {named.name for named in self._pods}
         self._created: Counter[str] = Counter()
-        self._order = [world.topology.number[each["metadata"]["name"]] for each in world.inventory.nodes]
+        self._order = [world.topology.number[node["metadata"]["name"]] for node in world.inventory.nodes]
 
     def key(self, move: Move) -> str:
-        """What tells a move from the others, under any reductions."""
+        """Return a key that identifies a move among the possible ones, whichever reductions are enabled."""
         writes = sorted(self._told(move).writes, key=repr)
         digest = crc32(repr([writes, len(move.state.agenda)]).encode())
         return f"{move.actor} {writes[0].verb} {writes[0].target.name} {digest:08x}"
 
     def take(self, stage: str, move: Move) -> Step:
-        """Go on with a move."""
+        """Advance by a move, and return its step."""
         key = self.key(move)
-        (writes, self._pods, self._created) = self._told(move)
+        writes, self._pods, self._created = self._told(move)
         self.state = move.state
         return Step(stage, move.actor, writes, self.placement(), key)
 
     def placement(self) -> Placement:
-        """Where the pods are now."""
+        """Return where the pods are now."""
         world = self._world
         world.effort.spend(len(self._pods) + len(self._order))
         nodes = [
@@ -92,12 +100,12 @@ class Narration:
             for node in self._order
         ]
         queued = self._find_queued()
-        pods = [self._view_queued(each) if each in queued else self._view(each) for each in self._pods]
+        pods = [self._view_queued(named) if named in queued else self._view(named) for named in self._pods]
         return Placement(tuple(nodes), tuple(pods))
 
     def _find_queued(self) -> set[Named]:
         """Return the pending pods if there are many, and the first can be bound. Explaining each one calls the scheduler."""
-        pending = [each for each in self._pods if each.place == NOWHERE and each.pod & PHASE < NOMINATED]
+        pending = [named for named in self._pods if named.place == NOWHERE and named.pod & PHASE < NOMINATED]
         if len(pending) <= EXPLAINED_MAX or self._view(pending[0]).message:
             return set()
         return {*pending}
@@ -107,24 +115,21 @@ class Narration:
         return PodView(named.name, self._world.group.workloads[template.workload].ref, "", "pending", template.revision)
 
     def blocked(self, reconciling: Reconciling) -> Iterator[Write]:
-        """What is tried and rejected in the present state."""
+        """Yield the evictions and creations that are attempted and rejected in the current state."""
         world = self._world
         state = self.state
-        for name, pod, place in self._pods:
-            if (
-                pod & AWAITED
-                and pod & PHASE < TERMINATING
-                and (rejection := world.budgets.eviction(pod, world.budgets.statuses(state))[0])
-            ):
-                budgets = tuple([ref_of(world.group.budgets[each]) for each in world.templates.of(pod).budgets])
+        for name, pod, slot in self._pods:
+            awaits_eviction = pod & AWAITED and pod & PHASE < TERMINATING
+            if awaits_eviction and (rejection := world.budgets.eviction(pod, world.budgets.statuses(state))[0]):
+                budgets = tuple([ref_of(world.group.budgets[number]) for number in world.templates.of(pod).budgets])
                 rejection = self._explain_uncounted(pod) or rejection
-                yield Write("reject_eviction", self._ref(name, pod), world.topology.names[place], rejection, budgets=budgets)
+                yield Write("reject_eviction", self._ref(name, pod), world.topology.names[slot], rejection, budgets=budgets)
         for reconcile in reconciling.reconciles(state, world.hosts.pods(state)):
             if rejection := reconciling.rejection(state, reconcile):
                 yield Write("reject_create", world.group.workloads[reconcile.workload].ref, detail=rejection)
 
     def _explain_uncounted(self, pod: int) -> str:
-        """Why the only budget of a pod has no status, if a Job is the cause. The API server's message does not tell."""
+        """Return why a pod's only budget has no status, if a Job is the cause. The API server's message does not say so."""
         world = self._world
         budgets = self._world.templates.of(pod).budgets
         if len(budgets) != 1 or world.budgets.statuses(self.state)[budgets[0]].observed_generation:
@@ -143,30 +148,31 @@ class Narration:
 
     def _view(self, named: Named) -> PodView:
         world = self._world
-        (name, pod, place) = named
+        name, pod, slot = named
         template = world.templates.of(pod)
         phase = pod & PHASE
         message = ""
         obstacles = world.templates.get_obstacles(self.state, pod)
         if phase <= NOMINATED:
-            message = obstacles.scheduling or outlook(world, self.state, place, pod)[0].message
+            message = obstacles.scheduling or outlook(world, self.state, slot, pod)[0].message
         elif phase == STARTING and obstacles.start:
             message = obstacles.start
         elif (
             phase == STARTING
-            and world.hosts.phase(self.state, place) < DEAD
-            and is_attached_elsewhere(world, self.state, place, pod)
+            and world.hosts.phase(self.state, slot) < DEAD
+            and is_attached_elsewhere(world, self.state, slot, pod)
         ):
             message = ATTACHED
         elif phase == UNREADY:
-            message = explain_unready(world, self.state, place, pod)
-        node = world.topology.names[place] if phase >= NOMINATED and place != NOWHERE else ""
+            message = explain_unready(world, self.state, slot, pod)
+        node = world.topology.names[slot] if phase >= NOMINATED and slot != NOWHERE else ""
         return PodView(name, world.group.workloads[template.workload].ref, node, POD_PHASES[phase], template.revision, message)
 
     def _ref(self, name: str, pod: int) -> Ref:
         return Ref("Pod", self._world.templates.of(pod).pod["metadata"]["namespace"], name)
 
     def _told(self, move: Move) -> _Told:
+        """Assign each change of a move to a named pod, without advancing. Of several equal pods, the first is taken."""
         pods: list[Named | None] = [*self._pods]
         created = self._created.copy()
         writes = []
@@ -180,15 +186,15 @@ class Narration:
                 pods.append(Named(self._new_name(change.after, created), change.after, change.target))
             else:
                 wanted = change.before, change.source
-                index = next(i for i, each in enumerate(pods) if each and each[1:] == wanted and i not in touched)
+                index = next(i for i, named in enumerate(pods) if named and named[1:] == wanted and i not in touched)
             touched.add(index)
             name = (pods[index] or Named("", 0, 0)).name
             pods[index] = None if change.after == GONE else Named(name, change.after, change.target)
             writes += self._writes(change, name, writes)
-        return _Told(tuple(writes), [each for each in pods if each], created)
+        return _Told(tuple(writes), [named for named in pods if named], created)
 
     def _ordered(self, move: Move) -> list[PodChange | Write]:
-        """The changes of a move, with each run of new pods in the order of the nodes in the input."""
+        """Return the changes of a move, with consecutive creations sorted by the order of their nodes in the input."""
         runs: list[list[PodChange | Write]] = []
         for change in move.changes:
             if _is_creation(change) and runs and _is_creation(runs[-1][-1]):
@@ -196,9 +202,10 @@ class Narration:
             else:
                 runs.append([change])
         rank: dict[object, int] = {node: index for index, node in enumerate(self._order)}
-        return [
-            each for run in runs for each in sorted(run, key=lambda one: rank.get(one.target, -1) if _is_creation(one) else 0)
-        ]
+        ordered: list[PodChange | Write] = []
+        for run in runs:
+            ordered += sorted(run, key=lambda change: rank.get(change.target, -1) if _is_creation(change) else 0)
+        return ordered
 
     def _new_name(self, pod: int, created: Counter[str]) -> str:
         template = self._world.templates.of(pod)
@@ -214,12 +221,14 @@ class Narration:
         if change.verb is None:
             return []
         pod = change.after if change.before == GONE else change.before
-        place = change.source if change.target == NOWHERE else change.target
+        slot = change.source if change.target == NOWHERE else change.target
         ref = self._ref(name, pod)
-        node = "" if place == NOWHERE else self._world.topology.names[place]
+        node = "" if slot == NOWHERE else self._world.topology.names[slot]
         writes = [Write(change.verb, ref, node, earlier[0].target.name if change.verb == "preempt" else change.detail)]
-        if change.verb in ("delete", "evict", "preempt") and change.after == GONE and STARTING <= pod & PHASE < TERMINATING:
-            writes += [Write("terminated", ref, node)] * (self._world.hosts.phase(self.state, place) < DEAD)
+        is_removed = change.verb in ("delete", "evict", "preempt") and change.after == GONE
+        # The search may remove a running pod in a single step. The reader is still told that it terminates.
+        if is_removed and STARTING <= pod & PHASE < TERMINATING and self._world.hosts.phase(self.state, slot) < DEAD:
+            writes.append(Write("terminated", ref, node))
         return writes
 
 

@@ -1,4 +1,9 @@
-"""The objects of a state, as the invariants of users see them."""
+"""Expands a compact search state into Kubernetes objects, so that users' CEL invariants can be evaluated on it.
+
+A state stores pods as numbers, and normally has no statuses. When an invariant reads `pods` or `deployments`, `objects_of`
+rebuilds these objects: pods with their nodes, nodes with their taints, and workloads and budgets with the status that their
+controller would compute.
+"""
 
 from __future__ import annotations
 
@@ -16,33 +21,31 @@ COUNTS = ("replicas", "readyReplicas", "availableReplicas", "updatedReplicas")
 
 
 def objects_of(world: World, reconciling: Reconciling, state: State, resource: str) -> list[Json]:
-    """The objects of a resource. Those that no step changes are as they were given."""
+    """Return the objects of a resource in a state. Those that no step changes are as in the input."""
     if resource == "pods":
         return [*_pods(world, state)]
     if resource == "nodes":
         return [_node(world, state, node) for node in range(len(state.nodes))]
     if resource == "poddisruptionbudgets":
-        statuses = dict(
-            zip([each["metadata"]["uid"] for each in world.group.budgets], world.budgets.statuses(state), strict=True)
-        )
-        return [
-            each | {"status": budget_status_json(statuses[each["metadata"]["uid"]])}
-            if each["metadata"]["uid"] in statuses
-            else each
-            for each in world.inventory.budgets
-        ]
+        uids = [budget["metadata"]["uid"] for budget in world.group.budgets]
+        statuses = dict(zip(uids, world.budgets.statuses(state), strict=True))
+        budgets = []
+        for budget in world.inventory.budgets:
+            uid = budget["metadata"]["uid"]
+            budgets.append(budget | {"status": budget_status_json(statuses[uid])} if uid in statuses else budget)
+        return budgets
     if resource == "persistentvolumeclaims":
-        return [each.object for each in world.inventory.storage.claims if not each.rejection]
+        return [claim.object for claim in world.inventory.storage.claims if not claim.rejection]
     if resource in OF_WORKLOADS:
         pods = reconciling.by_workload(world.hosts.pods(state))
-        found = [each for number, own in enumerate(pods) for each in _of_workload(world, reconciling, state, number, own)]
-        return [each for each in found if RESOURCES[each["kind"]].plural == resource]
-    return [each for each in world.inventory.objects if RESOURCES[each["kind"]].plural == resource]
+        found = [value for number, own in enumerate(pods) for value in _of_workload(world, reconciling, state, number, own)]
+        return [value for value in found if RESOURCES[value["kind"]].plural == resource]
+    return [value for value in world.inventory.objects if RESOURCES[value["kind"]].plural == resource]
 
 
 def _pods(world: World, state: State) -> Iterator[Json]:
-    for index, (pod, place) in enumerate(world.hosts.pods(state)):
-        value = world.templates.object(pod, "" if place == NOWHERE else world.topology.names[place], index)
+    for index, (pod, slot) in enumerate(world.hosts.pods(state)):
+        value = world.templates.object(pod, "" if slot == NOWHERE else world.topology.names[slot], index)
         name = world.templates.of(pod).name or f"{value['metadata'].get('generateName', '')}{index}"
         yield value | {"metadata": value["metadata"] | {"name": name}}
 
@@ -59,7 +62,7 @@ def _of_workload(world: World, reconciling: Reconciling, state: State, number: i
     workload = world.group.workloads[number]
     if not objects:
         return
-    values = [world.controllers.objects[each] for each in objects]
+    values = [world.controllers.objects[index] for index in objects]
     if workload.ref.kind == "Deployment":
         counts = reconciling.counts(state, number, pods)
         status = reconciling.deployment_plan(number, objects, counts, [pod for pod, _ in pods]).status
@@ -71,5 +74,6 @@ def _of_workload(world: World, reconciling: Reconciling, state: State, number: i
 
 
 def _whole(world: World, value: Json, status: Json) -> Json:
+    """Return a workload with its full pod template and a status."""
     spec = value["spec"] | {"template": world.templates.unabridged(value["spec"]["template"])}
     return value | {"spec": spec, "status": dict.fromkeys(COUNTS if "replicas" in spec else (), 0) | status}

@@ -1,4 +1,9 @@
-"""The interchangeable pods of one workload: which nodes take them, and where the installation can put them (see bounds.py)."""
+"""Queries the reference scheduler for the facts that the counting arguments of `bounds` start from.
+
+`create_generation` lets a workload's controller create all pods of one version, and finds the nodes that they can use.
+`Installation` answers whether the initial scheduling can stall, or can put too many pods on one node or in one zone. Because
+the pods are interchangeable, it only needs to search the numbers of pods per node.
+"""
 
 from __future__ import annotations
 
@@ -17,9 +22,9 @@ from kubeproof.impl.scheduler.framework import ObjectInfo, PodInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import Constraint, constraints_of
 
 Names = frozenset[str]
-"""Some nodes."""
+"""A set of nodes, by their names."""
 PLACEMENTS_MAX = 5_000
-"""After so many placements, the installation is taken to reach any."""
+"""After this many placements the search stops, and conservatively assumes that any placement is reachable."""
 
 
 class Generation(NamedTuple):
@@ -50,6 +55,7 @@ def create_generation(world: World, version: Version) -> Generation | None:
 
 
 def _create_pods(world: World, version: Version) -> State:
+    """Run the controllers, without a scheduler, until they have created all pods of a version."""
     objects = world.controllers.applied(0, (), version)
     if world.group.workloads[0].ref.kind == "StatefulSet":
         objects = (world.controllers.with_spec(objects[0], podManagementPolicy="Parallel"),)
@@ -57,7 +63,7 @@ def _create_pods(world: World, version: Version) -> State:
     reconciling = Reconciling(world)
     while True:
         reconciles = reconciling.reconciles(state, world.hosts.pods(state))
-        move = next((move for each in reconciles for move in reconciling.moves(state, each)), None)
+        move = next((move for reconcile in reconciles for move in reconciling.moves(state, reconcile)), None)
         if move is None:
             return state
         state = move.state
@@ -105,13 +111,14 @@ class Installation:
         return World(self._scope, self._effort, depth=self._replicas + 1)
 
     def _may_reach(self, is_goal: Callable[[Sequence[int]], bool], is_settled: Callable[[Sequence[int]], bool]) -> bool:
+        """Search depth-first for pod counts that satisfy `is_goal`, or for a pod without a node. `is_settled` prunes a branch."""
         world = self._world
         stack = [_create_pods(world, INSTALLED)]
-        seen: set[tuple[int, ...]] = set()
+        visited: set[tuple[int, ...]] = set()
         while stack:
             state = stack.pop()
             counts = self._count(state)
-            if is_goal(counts) or len(seen) > PLACEMENTS_MAX:
+            if is_goal(counts) or len(visited) > PLACEMENTS_MAX:
                 return True
             if not state.waiting or is_settled(counts):
                 continue
@@ -122,8 +129,8 @@ class Installation:
             for move in reversed(moves):  # The first node is tried first, so that it fills up.
                 unnamed = move.state._replace(nodes=self._count(move.state), zones=((),) * len(state.zones))
                 key = world.topology.canonical(unnamed).nodes
-                if key not in seen:
-                    seen.add(key)
+                if key not in visited:
+                    visited.add(key)
                     stack.append(move.state)
         return False
 
