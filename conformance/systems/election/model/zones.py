@@ -1,9 +1,12 @@
-"""An election with symbolic time: the number of states depends on the ratios of the durations, not on their size.
+"""Symbolic time for the leader election model, by the zones of timed automata.
 
-A zone is a set of clock readings, given by bounds on their differences (Bengtsson and Yi, "Timed Automata: Semantics, Algorithms
-and Tools", 2004). Between two marks of its timers (impl/election/clock.py) a candidate behaves the same at every tick, so a step
-that the real components take from one reading stands for a step from every reading of the zone. Readings are whole ticks: exactly
-those states are reached that are reached by counting every tick.
+With realistic durations, such as a lease of 137 seconds, counting every tick gives too many states. But a candidate behaves the
+same at every tick between two "marks" of a timer, the readings at which something changes (impl/election/clock.py). So one step
+of the real components can stand for the steps from a whole set of readings.
+
+Such a set is a zone, stored as a difference bound matrix (Bengtsson and Yi, "Timed Automata: Semantics, Algorithms and Tools",
+2004). The number of zones depends on the ratios of the durations, not on their size. Readings are whole ticks, so exactly the
+same states are reached as by counting. model.py calls `by_zones` when a duration is long.
 """
 
 from __future__ import annotations
@@ -22,7 +25,7 @@ from kubeproof.conformance.systems.election.model.candidate import Candidate
 from kubeproof.impl.election.clock import Timer
 
 ZONES_MAX = 100_000
-"""If there are more, the verdict is unknown."""
+"""The greatest number of zones. Beyond it, the verdict is unknown."""
 
 Bounds = tuple[tuple[int, ...], ...]
 """`bounds[i][j]` is the greatest difference of clocks i and j, as tight as the others allow. Clock 0 always reads 0."""
@@ -45,7 +48,7 @@ class Clock(NamedTuple):
 
 
 class Running(int):
-    """The value of a timer that runs. A step that does not set the timer leaves this object in place."""
+    """Marks the value of a running timer. If the value still has this type after a step, the step has not reset the timer."""
 
 
 class Span(NamedTuple):
@@ -90,13 +93,13 @@ def later(bounds: Bounds, greatest: Iterable[int]) -> Bounds:
 
 
 def carried(bounds: Bounds, sources: Iterable[tuple[int, int]]) -> Bounds:
-    """Return the bounds of new clocks, each of which reads so many ticks more than an old one."""
+    """Return the bounds of new clocks. Each source is the old clock that a new one copies, and the ticks to add to it."""
     clocks = [(0, 0), *sources]
     return tuple(tuple(bounds[i][j] + plus - minus for j, minus in clocks) for i, plus in clocks)
 
 
 def includes(bounds: Bounds, others: Bounds) -> bool:
-    """Whether a zone has all readings of another one."""
+    """Return whether a zone has all readings of another one."""
     return all(map(ge, chain(*bounds), chain(*others)))
 
 
@@ -104,7 +107,7 @@ def includes(bounds: Bounds, others: Bounds) -> bool:
 
 
 def value_of(candidate: Candidate, timer: Timer) -> int:
-    """Return what the candidate's state has for a timer."""
+    """Return the value of a timer in the candidate's state."""
     value = getattr(candidate if hasattr(candidate, timer.field) else candidate.elector, timer.field)
     assert isinstance(value, int)
     return value
@@ -119,7 +122,7 @@ def with_value(candidate: Candidate, timer: Timer, value: Any) -> Candidate:
 
 
 def with_elapsed(state: GlobalState, timers: Iterable[tuple[int, Timer, int]], kind: type[int] = int) -> GlobalState:
-    """Return the state with so many ticks elapsed on timers of these candidates."""
+    """Return the state with new values of timers, which are given as (candidate, timer, elapsed ticks)."""
     locals_ = list(state.locals)
     for number, timer, ticks in timers:
         candidate = locals_[number]
@@ -140,7 +143,7 @@ class Zones:
 
     model: Model
     timers: Callable[[int, Local], Iterable[Timer]]
-    """Those of a component in a local state."""
+    """Returns the running timers of a component in a local state."""
     steps: dict[Zone, dict[Event, Step]] = field(default_factory=dict)
     _moves: dict[GlobalState, list[tuple[Action, GlobalState]]] = field(default_factory=dict)
     _ticked: dict[GlobalState, tuple[Action, GlobalState] | None] = field(default_factory=dict)
@@ -193,7 +196,7 @@ class Zones:
         state, bounds = zone
         clocks = self.clocks(state)
         if state not in self._moves:
-            running = with_elapsed(state, ((each.candidate, each.timer, each.begin) for each in clocks), Running)
+            running = with_elapsed(state, ((clock.candidate, clock.timer, clock.begin) for clock in clocks), Running)
             self._moves[state] = list(all_successors(replace(self.model, joint_events=()), running))
         for action, after in self._moves[state]:
             yield from ((action, reached) for reached in self._reached(bounds, clocks, after, ticks=0))
@@ -204,13 +207,15 @@ class Zones:
     def _ticks(self, zone: Zone, clocks: Sequence[Clock]) -> Iterator[tuple[Action, Zone]]:
         """Let time pass until one or more timers are at their next mark."""
         for due in product((False, True), repeat=len(clocks)):
+            # The readings before the last tick. A due timer is one tick short of its mark, and any other at least two.
             spans = [
-                (each.end - 1 if now else each.begin, each.end - 1 - (not now)) for each, now in zip(clocks, due, strict=True)
+                (clock.end - 1, clock.end - 1) if is_due else (clock.begin, clock.end - 2)
+                for clock, is_due in zip(clocks, due, strict=True)
             ]
             if not any(due) or (bounds := within(zone.bounds, spans)) is None:
                 continue
             before = with_elapsed(
-                zone.state, ((each.candidate, each.timer, least) for each, (least, _) in zip(clocks, spans, strict=True))
+                zone.state, ((clock.candidate, clock.timer, least) for clock, (least, _) in zip(clocks, spans, strict=True))
             )
             ticked = self._tick(before)
             assert ticked is not None
@@ -238,14 +243,16 @@ class Zones:
 
     def _reached(self, bounds: Bounds, clocks: Sequence[Clock], after: GlobalState, ticks: int) -> Iterator[Zone]:
         """Return the zones of a state that a step has reached: one for each combination of marks between which timers may be."""
-        names = {(each.candidate, each.timer.field): index for index, each in enumerate(clocks, 1)}
+        names = {(old.candidate, old.timer.field): index for index, old in enumerate(clocks, 1)}
         timers = list(self._timers(after))
+        # A timer either continues an old clock, or was set by the step, and is then a constant above clock 0.
         sources = []
         for number, timer in timers:
             value = value_of(after.locals[number], timer)  # type: ignore[arg-type]
             runs_on = (number, timer.field) in names and (ticks or isinstance(value, Running))
             sources.append((names[number, timer.field], ticks) if runs_on else (0, timer.elapsed(value)))
         bounds = carried(bounds, sources)
+        # For each timer, the intervals between its marks that the zone overlaps.
         spans = [
             [
                 (begin, end - 1)
@@ -258,7 +265,8 @@ class Zones:
             part = within(bounds, chosen)
             if part is None:
                 continue
-            state = with_elapsed(after, ((*each, begin) for each, (begin, _) in zip(timers, chosen, strict=True)))
+            state = with_elapsed(after, ((*owned, begin) for owned, (begin, _) in zip(timers, chosen, strict=True)))
+            # A timer beyond its last mark changes nothing any more, so its clock is dropped.
             running = [clock for clock, (_, timer) in enumerate(timers, 1) if chosen[clock - 1][0] < timer.marks[-1]]
             part = carried(part, ((clock, 0) for clock in running))
             if self._tick(state) is not None:
@@ -268,10 +276,10 @@ class Zones:
     def describe(self, zone: Zone) -> str:
         """Return a line with the state of each component, and how far the timers may be."""
         state, bounds = zone
-        for clock, each in enumerate(self.clocks(state), 1):
-            ends = sorted((each.timer.value(-bounds[0][clock]), each.timer.value(bounds[clock][0])))
+        for clock, running in enumerate(self.clocks(state), 1):
+            ends = sorted((running.timer.value(-bounds[0][clock]), running.timer.value(bounds[clock][0])))
             locals_ = list(state.locals)
-            locals_[each.candidate] = with_value(locals_[each.candidate], each.timer, Span(*ends))  # type: ignore[arg-type]
+            locals_[running.candidate] = with_value(locals_[running.candidate], running.timer, Span(*ends))  # type: ignore[arg-type]
             state = state._replace(locals=tuple(locals_))
         described = map(self.model.describe, state.locals)
         return "; ".join(f"{name}: {text}" for name, text in zip(self.model.component_names, described, strict=True))
@@ -287,18 +295,18 @@ def by_zones(model: Model, timers: Callable[[int, Local], Iterable[Timer]]) -> M
         budgets={},
         joint_events=(),
         symmetry=None,
-        always=tuple(_of_zones(each, all) for each in model.always),
-        sometimes=tuple(_of_zones(each, any) for each in model.sometimes),
+        always=tuple(_of_zones(invariant, all) for invariant in model.always),
+        sometimes=tuple(_of_zones(witness, any) for witness in model.sometimes),
         may_end=None if model.may_end is None else lambda zone: model.may_end(*zone.state.locals),  # type: ignore[misc]
         describe=zones.describe,
     )
 
 
-def _of_zones(wanted: Property, every: Callable[[Iterable[bool]], bool]) -> Property:
+def _of_zones(original: Property, quantifier: Callable[[Iterable[bool]], bool]) -> Property:
     """Return a property of the states in a zone. It must not depend on how far timers are between two marks."""
 
     def holds(zone: Zone) -> bool:
         locals_ = zone.state.locals
-        return every(wanted.holds(*chosen) for chosen in combinations(locals_, wanted.components or len(locals_)))
+        return quantifier(original.holds(*chosen) for chosen in combinations(locals_, original.components or len(locals_)))
 
-    return replace(wanted, holds=holds, components=1)
+    return replace(original, holds=holds, components=1)

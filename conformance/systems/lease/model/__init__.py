@@ -1,4 +1,7 @@
-"""The leases of impl/etcd as a system to explore: members with impl/store, a log with a leader for each term, clients, clocks.
+"""The model with which `kubeproof explore` checks that etcd's leases never expire early, even when the leader changes.
+
+`model` assembles it. Each `member` runs the real lease code of impl/etcd on impl/store. Raft is replaced by one ideal `log`, and
+each `client` owns one lease. As in etcd, the "primary" is the leader whose lessor counts down the leases' time to live.
 
 Components are `member 0`, ..., the `log`, `client 0`, ..., and with the option `lock` the `resource` that the lock protects. A
 member's state is that of its server and its `Leases`, and the log entries that it has.

@@ -1,7 +1,8 @@
-"""A client with its lease, keepalives and lock, and the time since each of them was granted or confirmed.
+"""A client in the model of etcd's leases: it gets one lease, keeps it alive, and may revoke it or take a lock with it.
 
-The state holds more than a real client knows: changes of its lease are recorded at once for the properties, but its actions do
-not depend on them. A client sends keepalives and works with the lock even after its lease is gone.
+Its state also has history variables, which a real client could not know: whether the lease has been revoked, and the real time
+since the grant and since each keepalive was confirmed. The properties read these. The client's actions do not depend on them,
+so it still sends keepalives and uses its lock after its lease has expired.
 """
 
 from __future__ import annotations
@@ -57,13 +58,13 @@ class Want:
 
 @dataclass(frozen=True, slots=True)
 class Ensured:
-    """The leader was confirmed for this keepalive, or answers it without a confirmation."""
+    """Notes for the properties that the leader was confirmed for this keepalive, or responds without a confirmation."""
 
     context: int
 
 
 class Result(Enum):
-    """The response to a keepalive."""
+    """The outcome of a keepalive."""
 
     WAITING = "unanswered"
     RENEWED = "renewed"
@@ -128,12 +129,12 @@ class ClientComponent:
     def lease(self) -> int:
         return self.number + 1
 
-    def context(self, place: int) -> int:
-        """The context of a keepalive."""
-        return self.number * self.keepalives + place + 1
+    def context(self, position: int) -> int:
+        """Return the id of this client's keepalive at a position. It is unique among all clients."""
+        return self.number * self.keepalives + position + 1
 
     def events(self, state: Client) -> Iterator[Event]:
-        """The client's events, each request to any member."""
+        """Yield the client's events. Each request may go to any member."""
         for member in range(self.members):
             if state.since_granted is None:
                 yield Event(GRANT, member)
@@ -159,9 +160,9 @@ class ClientComponent:
             return Step(state, (Message(self.resource, Write(state.token), synchronous=True),))
         assert isinstance(event.argument, int)
         if event.name == KEEP_ALIVE:
-            ask = Ask(self.context(len(state.keepalives)), LeaseKeepAliveRequest(self.lease))
-            asked = state._replace(keepalives=(*state.keepalives, Keepalive()))
-            return Step(asked, (Message(event.argument, ask, synchronous=True),))
+            request = Ask(self.context(len(state.keepalives)), LeaseKeepAliveRequest(self.lease))
+            after = state._replace(keepalives=(*state.keepalives, Keepalive()))
+            return Step(after, (Message(event.argument, request, synchronous=True),))
         return Step(state, (Message(event.argument, Want(self._wanted(event.name)), synchronous=True),))
 
     def _wanted(self, name: str) -> Request:
@@ -198,8 +199,8 @@ class ClientComponent:
         return Step(self._with(state, context, keepalive._replace(result=result, since_ensured=None)), labels=(labels.NOT_FOUND,))
 
     def _with(self, state: Client, context: int, keepalive: Keepalive) -> Client:
-        place = self._place(context)
-        return state._replace(keepalives=(*state.keepalives[:place], keepalive, *state.keepalives[place + 1 :]))
+        position = self._place(context)
+        return state._replace(keepalives=(*state.keepalives[:position], keepalive, *state.keepalives[position + 1 :]))
 
     def _place(self, context: int) -> int:
         return context - self.context(0)
@@ -207,7 +208,9 @@ class ClientComponent:
     def _older(self, state: Client) -> Client:
         return state._replace(
             since_granted=self._aged(state.since_granted),
-            keepalives=tuple(each._replace(since_ensured=self._aged(each.since_ensured)) for each in state.keepalives),
+            keepalives=tuple(
+                keepalive._replace(since_ensured=self._aged(keepalive.since_ensured)) for keepalive in state.keepalives
+            ),
         )
 
     def _aged(self, ticks: int | None) -> int | None:

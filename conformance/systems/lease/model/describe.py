@@ -1,4 +1,7 @@
-"""Descriptions of local states and messages."""
+"""Formats the states and messages of the model of etcd's leases, for the counterexamples that `kubeproof explore` prints.
+
+For example, a member becomes "primary of term 1, 2 of 2 applied, lease 1 for 2 s".
+"""
 
 from __future__ import annotations
 
@@ -34,7 +37,7 @@ from kubeproof.impl.store.requests import (
 
 
 def describe(value: object) -> str:
-    """A short description of a local state or a message."""
+    """Describe a local state or a message in one line."""
     match value:
         case Member():
             return ", ".join(_member(value))
@@ -77,13 +80,13 @@ def _member(state: Member) -> Iterator[str]:
     else:
         yield f"{'primary' if state.server.is_primary else 'leader'} of term {state.leases.term}"
     yield f"{state.applied} of {len(state.entries)} applied"
-    for each in state.server.leases:
-        left = "" if each.expires_in_ms is None else f" for {each.expires_in_ms // 1000} s"
-        yield f"lease {each.id}{left}" + (f", checkpoint {each.remaining_ttl} s" if each.remaining_ttl else "")
+    for lease in state.server.leases:
+        left = "" if lease.expires_in_ms is None else f" for {lease.expires_in_ms // 1000} s"
+        yield f"lease {lease.id}{left}" + (f", checkpoint {lease.remaining_ttl} s" if lease.remaining_ttl else "")
     for context, waiting in state.leases.waiting:
         yield f"{_context(context)} waits ({waiting.stage.value})"
-    for told in state.confirmations:
-        yield f"confirmed for {_context(told.context)}"
+    for confirmation in state.confirmations:
+        yield f"confirmed for {_context(confirmation.context)}"
 
 
 def _client(state: Client) -> Iterator[str]:
@@ -91,9 +94,9 @@ def _client(state: Client) -> Iterator[str]:
         yield "no lease"
     else:
         yield f"lease granted {state.since_granted} ago" + ("" if state.end is End.LIVES else f", {state.end.value}")
-    for each in state.keepalives:
-        since = "" if each.since_ensured is None else f", leader confirmed {each.since_ensured} ago"
-        yield f"keepalive {each.result.value}{since}"
+    for keepalive in state.keepalives:
+        since = "" if keepalive.since_ensured is None else f", leader confirmed {keepalive.since_ensured} ago"
+        yield f"keepalive {keepalive.result.value}{since}"
     if state.token:
         yield f"{'works' if state.works else 'has stopped'} with token {state.token}"
 

@@ -1,8 +1,11 @@
-"""A model of consensus: one log with a leader for each term.
+"""An ideal replicated log, which stands in for Raft in the model of etcd's leases.
 
-A term begins with the election of a member and an empty entry. Only the leader of the newest term appends: proposals of a deposed
-leader are lost, or with a bug forwarded and appended. A leader is confirmed in the step in which it requests confirmation. That
-Raft provides such a log and such reads is explored and proven elsewhere (raft.py, reads.py).
+Exploring leases on top of real Raft would give far too many states. This one component offers only what Raft guarantees, which
+is proven elsewhere (models/raft.py, models/reads.py). Members call it synchronously, with the messages defined here.
+
+A term starts with the election of a member and an empty entry. Only the leader of the latest term appends: proposals of a
+deposed leader are lost, or with a bug forwarded and appended. ReadIndex, by which a leader confirms that it still is one, takes
+one step.
 """
 
 from __future__ import annotations
@@ -165,22 +168,22 @@ class Log(NamedTuple):
 
 
 def history_of(entries: Sequence[Entry]) -> History:
-    """The history that the entries produce, computed independently of the members."""
-    return history(tuple(each.request for each in entries if each.request is not None))
+    """Return the store's history that the entries produce, computed independently of the members."""
+    return history(tuple(entry.request for entry in entries if entry.request is not None))
 
 
 def granted_by(entries: Sequence[Entry]) -> frozenset[int]:
-    """The leases granted by the entries."""
-    return frozenset(each.request.id for each in entries if isinstance(each.request, LeaseGrantRequest))
+    """Return the leases that the entries grant."""
+    return frozenset(entry.request.id for entry in entries if isinstance(entry.request, LeaseGrantRequest))
 
 
 def revoked_by(entries: Sequence[Entry]) -> frozenset[int]:
-    """The leases revoked by the entries. No lease is granted again."""
-    return frozenset(each.request.id for each in entries if isinstance(each.request, LeaseRevokeRequest))
+    """Return the leases that the entries revoke. No lease is granted again."""
+    return frozenset(entry.request.id for entry in entries if isinstance(entry.request, LeaseRevokeRequest))
 
 
 def lease_of_lock(request: TxnRequest) -> int:
-    """The lease with which a transaction acquires the lock."""
+    """Return the lease with which a transaction acquires the lock."""
     (put,) = request.success
     assert isinstance(put, PutRequest)
     return put.lease
@@ -198,11 +201,11 @@ class LogComponent:
             case Campaign(member):
                 term = state.term + 1
                 elected = Message(member, Elected(term), synchronous=True)
-                begun = state._replace(entries=(*state.entries, Entry(term)), term=term, leader=member)
-                return Step(begun, (elected,), (labels.ELECTED,))
+                after = state._replace(entries=(*state.entries, Entry(term)), term=term, leader=member)
+                return Step(after, (elected,), (labels.ELECTED,))
             case Hear(member, term):
-                told = Message(member, Deposed(), synchronous=True)
-                return Step(state, (told,)) if term < state.term else None
+                notice = Message(member, Deposed(), synchronous=True)
+                return Step(state, (notice,)) if term < state.term else None
             case Fetch(member, place, term):
                 if place == len(state.entries) or NO_TERM < term < state.entries[place].term:
                     return None
@@ -227,8 +230,8 @@ class LogComponent:
         if isinstance(proposal.request, TxnRequest) and history_of(entries) == history_of(state.entries):
             return None
         found = proposal.found
-        wrong = found is not None and (found.term != state.term or found.remaining > 0)
-        after = state._replace(entries=entries, unexpired=state.unexpired or wrong)
+        is_premature = found is not None and (found.term != state.term or found.remaining > 0)
+        after = state._replace(entries=entries, unexpired=state.unexpired or is_premature)
         return Step(after, tuple(self._notices(state, proposal, after)), (_label(proposal),))
 
     def _notices(self, before: Log, proposal: Proposal, after: Log) -> Iterator[Message]:

@@ -1,7 +1,10 @@
-"""A member as a component: impl/store's server, impl/etcd's leases, its copy of the log and its clock.
+"""An etcd member in the model of leases. It runs the real code: the server of impl/store and the `Leases` of impl/etcd.
 
-A member that takes no step is paused while its clock advances. So no separate event is needed to delay a leader between its
-confirmation and its next action, or to delay the news that it was deposed.
+Each step restores both from an immutable `Member`, calls one method, and turns its outputs into messages to the ideal log and
+to clients. A "context" is the id of a pending operation: a keepalive, or EXPIRY for the revocation of expired leases.
+
+A member that takes no step is in effect paused while its clock advances. So no separate event is needed to delay a leader
+between its confirmation and its next action, or to delay the news that it was deposed.
 """
 
 from __future__ import annotations
@@ -61,7 +64,7 @@ CLOCK = "clock"
 
 
 def clock(advance: int) -> Event:
-    """The member's part of time passing: its clock advances by `advance` ticks."""
+    """Return a member's part of a tick, in which its clock advances by `advance`."""
     return Event(f"{CLOCK} {advance}", advance)
 
 
@@ -91,8 +94,8 @@ class Member(NamedTuple):
         return self.applied == len(self.entries)
 
     def lease(self, id_: int) -> LeaseState | None:
-        """The lease in the state of the member's lessor."""
-        return next((each for each in self.server.leases if each.id == id_), None)
+        """Return the lease with this id in the member's lessor, or None."""
+        return next((lease for lease in self.server.leases if lease.id == id_), None)
 
 
 Act = Callable[[Server, Leases], list[Output]]
@@ -114,16 +117,20 @@ class MemberComponent:
     crashes: bool = False
 
     def initial(self) -> Member:
-        """An empty store."""
+        """Return a member with an empty store."""
         return Member(Server.start(self.options).export(NOW_MS))
 
     def events(self, state: Member) -> Iterator[Event]:
-        """The member's internal events."""
-        yield from (HEAR, FIND) if leads(state) else (CAMPAIGN,)
+        """Yield the events that the member can cause by itself."""
+        if leads(state):
+            yield HEAR
+            yield FIND
+        else:
+            yield CAMPAIGN
         yield APPLY if state.is_replayed else REPLAY
-        told = {each.context for each in state.confirmations}
+        confirmed = {confirmation.context for confirmation in state.confirmations}
         for context in _asks(state.leases):
-            yield Event(CONFIRMED if context in told else READ_INDEX, context)
+            yield Event(CONFIRMED if context in confirmed else READ_INDEX, context)
         if self.crashes:
             yield from (COMMIT, CRASH)
 
@@ -165,22 +172,22 @@ class MemberComponent:
                 return self._apply(state, entry, labels.APPLIED)
             case Confirmation(context):
                 ensured = () if context == EXPIRY else (self._ensured(context),)
-                told = tuple(sorted((*state.confirmations, body), key=lambda each: each.context))
-                return Step(state._replace(confirmations=told), ensured, (labels.CONFIRMED,))
+                confirmations = tuple(sorted((*state.confirmations, body), key=lambda confirmation: confirmation.context))
+                return Step(state._replace(confirmations=confirmations), ensured, (labels.CONFIRMED,))
             case Ask() if leads(state):
                 ensured = (self._ensured(body.context),) if self.bugs.stale_leader_renews else ()
-                asked = self._act(state, lambda _, leases: leases.ask(body.context, body.request, NOW_MS))
-                return asked._replace(sends=(*ensured, *asked.sends))
+                step = self._act(state, lambda _, leases: leases.ask(body.context, body.request, NOW_MS))
+                return step._replace(sends=(*ensured, *step.sends))
             case Want(request) if leads(state):
                 return self._call_log(state, Proposal(self.number, state.leases.term, request))
         return None
 
     def server(self, state: Member) -> Server:
-        """A server with this state."""
+        """Return a live server with this state."""
         return Server.restore(self.options, state.server, NOW_MS)
 
     def remaining(self, state: Member, id_: int) -> int:
-        """The remaining time of a lease at a primary, in ticks."""
+        """Return the remaining time of a lease at a primary, in ticks."""
         lease = state.lease(id_)
         assert lease is not None
         assert lease.expires_in_ms is not None
@@ -198,7 +205,9 @@ class MemberComponent:
         outputs = act(server, leases)
         after = state._replace(server=server.export(NOW_MS), leases=leases.export())
         pending = {*_asks(after.leases), *(context for context, _ in after.leases.waiting)}
-        after = after._replace(confirmations=tuple(each for each in after.confirmations if each.context in pending))
+        after = after._replace(
+            confirmations=tuple(confirmation for confirmation in after.confirmations if confirmation.context in pending)
+        )
         return Step(after, tuple(self._messages(state, outputs)), step_labels)
 
     def _messages(self, before: Member, outputs: list[Output]) -> Iterator[Message]:
@@ -235,16 +244,19 @@ class MemberComponent:
                 server.apply(index, entry.request, NOW_MS)
             return leases.applied(index, entry.term, entry.request, NOW_MS)
 
-        promoted = (labels.PROMOTED,) if self._is_promoted_by(state, entry) else ()
-        late = (labels.PROMOTED_LATE,) if promoted and state.is_late else ()
-        return self._act(state, act, label, *promoted, *late)
+        step_labels = [label]
+        if self._is_promoted_by(state, entry):
+            step_labels.append(labels.PROMOTED)
+            if state.is_late:
+                step_labels.append(labels.PROMOTED_LATE)
+        return self._act(state, act, *step_labels)
 
     def _is_promoted_by(self, state: Member, entry: Entry) -> bool:
         return state.leases.term == entry.term and not state.server.is_primary
 
     def _resume(self, state: Member, context: int) -> Step:
-        told = next(each for each in state.confirmations if each.context == context)
-        return self._act(state, lambda _, leases: leases.confirmed(context, told.read_index, NOW_MS))
+        confirmation = next(pending for pending in state.confirmations if pending.context == context)
+        return self._act(state, lambda _, leases: leases.confirmed(context, confirmation.read_index, NOW_MS))
 
     def _commit(self, state: Member) -> Step | None:
         server = self.server(state)
@@ -253,18 +265,18 @@ class MemberComponent:
         return None if after == state.server else Step(state._replace(server=after), labels=(labels.COMMITTED,))
 
     def _crash(self, state: Member) -> Step:
-        """Restart with the committed data and the log. Pending requests are never answered."""
+        """Restart with the committed data and the log. Pending requests never get a response."""
         server = Server.start(self.options, Backend(self.options.batch_limit, state.server.committed))
         after = Member(server.export(NOW_MS), LeasesState(applied_index=server.consistent_index), state.entries)
         return Step(after, labels=(labels.CRASHED,))
 
 
 def leads(state: Member) -> bool:
-    """Whether the member considers itself the leader of a term."""
+    """Return whether the member considers itself the leader of a term."""
     return state.leases.term != NO_TERM
 
 
 def _asks(leases: LeasesState) -> list[int]:
-    """The contexts that need a quorum's confirmation of the leader."""
-    waiting = [context for context, each in leases.waiting if each.stage is Stage.LEADERSHIP]
+    """Return the contexts that wait for a quorum to confirm the leader."""
+    waiting = [context for context, request in leases.waiting if request.stage is Stage.LEADERSHIP]
     return [EXPIRY, *waiting] if leases.is_confirming else waiting

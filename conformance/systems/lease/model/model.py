@@ -1,4 +1,9 @@
-"""The lease system to explore: members, the log, clients, clocks and the properties checked."""
+"""The entry point of the model of etcd's leases: builds what `kubeproof explore` searches from a scenario's options.
+
+`model` creates the members, the ideal log that replaces Raft, the clients and the optional resource behind a lock, and selects
+the properties that apply. `LeaseSystem` routes each step to its component. Time passes for all of them in one joint event, in
+which the members' clocks may advance by different amounts.
+"""
 
 from __future__ import annotations
 
@@ -64,12 +69,12 @@ class LeaseSystem:
     clock_ratio: int
 
     def initial(self) -> tuple[Local, ...]:
-        """Empty stores, no term and no leases."""
+        """Return the state with empty stores, no term and no leases."""
         last = () if self.resource is None else (Resource(),)
-        return (*(each.initial() for each in self.members), Log(), *(Client() for _ in self.clients), *last)
+        return (*(member.initial() for member in self.members), Log(), *(Client() for _ in self.clients), *last)
 
     def events(self, component: int, state: Local) -> Iterator[Event]:
-        """The internal events of members and clients."""
+        """Yield the events that a member or client can cause by itself."""
         if isinstance(state, Member):
             yield from self.members[component].events(state)
         elif isinstance(state, Client):
@@ -100,7 +105,7 @@ class LeaseSystem:
         return self.resource.receive(state, body)
 
     def client(self, component: int) -> ClientComponent:
-        """The client with this component number."""
+        """Return the client with this component number."""
         return self.clients[component - self.log.first_client]
 
 
@@ -144,10 +149,10 @@ def model(
     tick_ms = CHECKPOINT_INTERVAL_MS if checkpoints else SECOND_MS
     ttl_s = ttl * tick_ms // 1000
     options = Options(min_lease_ttl=1, election_timeout_ms=0)
-    given = _bugs(bugs)
+    injected = _bugs(bugs)
     first_client = members + 1
     resource = first_client + clients if lock else None
-    left_out = {
+    is_omitted = {
         "revoked_only_if_expired": any_revocation,
         "keepalive_is_honest": not keepalives,
         "no_renew_after_revoke": not keepalives,
@@ -155,12 +160,25 @@ def model(
         "one_living_owner": not lock,
         "no_write_of_a_former_owner": not lock,
     }
-    asked = properties.always(properties.Lives(ttl, clock_ratio))
+    invariants = properties.always(properties.Lives(ttl, clock_ratio))
+    names = [*(f"member {number}" for number in range(members)), "log", *(f"client {number}" for number in range(clients))]
+    if lock:
+        names.append("resource")
+    label_groups: Iterator[tuple[str, ...]] = _wanted(
+        (labels.ALWAYS, True),
+        (labels.OF_TERMS, members > 1 and terms > 1),
+        (labels.OF_KEEPALIVES, keepalives),
+        ((labels.GIVEN_UP,), revocations),
+        ((labels.CHECKPOINTED,), checkpoints),
+        ((labels.CLEARED,), checkpoints and keepalives),
+        (labels.OF_CRASHES, crashes),
+        ((labels.LOCKED, *RESOURCE_LABELS), fencing),
+    )
     return Model(
         LeaseSystem(
             tuple(
                 MemberComponent(
-                    options, given, number, members, partial(client_of, first_client, keepalives), tick_ms, crashes > 0
+                    options, injected, number, members, partial(client_of, first_client, keepalives), tick_ms, crashes > 0
                 )
                 for number in range(members)
             ),
@@ -172,12 +190,7 @@ def model(
             ttl,
             clock_ratio,
         ),
-        (
-            *(f"member {number}" for number in range(members)),
-            "log",
-            *(f"client {number}" for number in range(clients)),
-            *(("resource",) if lock else ()),
-        ),
+        tuple(names),
         messages_max=0,
         bounds={KEEPALIVES: keepalives},
         budgets={
@@ -188,7 +201,7 @@ def model(
             REVOCATIONS: revocations,
         },
         joint_events=tuple(_time_passes(members, clients, range(0 if slow_clocks else 1, clock_ratio + 1), lock=lock)),
-        always=tuple(each for id_, each in asked.items() if not left_out.get(id_)),
+        always=tuple(invariant for id_, invariant in invariants.items() if not is_omitted.get(id_)),
         sometimes=tuple(
             _wanted(
                 (properties.AN_EXPIRY, True),
@@ -202,35 +215,29 @@ def model(
             )
         ),
         recoverable=(properties.CAN_ANSWER, properties.CAN_REVOKE) if recovery else (),
-        labels=(
-            *labels.ALWAYS,
-            *(labels.OF_TERMS if members > 1 and terms > 1 else ()),
-            *(labels.OF_KEEPALIVES if keepalives else ()),
-            *((labels.GIVEN_UP,) if revocations else ()),
-            *((labels.CHECKPOINTED,) if checkpoints else ()),
-            *((labels.CLEARED,) if checkpoints and keepalives else ()),
-            *(labels.OF_CRASHES if crashes else ()),
-            *((labels.LOCKED, *RESOURCE_LABELS) if fencing else ()),
-        ),
+        labels=tuple(label for group in label_groups for label in group),
         describe=describe,
     )
 
 
 def client_of(first_client: int, keepalives: int, context: int) -> int:
-    """The component of the client that sent a keepalive."""
+    """Return the component of the client that sent a keepalive."""
     return first_client + (context - 1) // keepalives
 
 
 def _time_passes(members: int, clients: int, advances: range, *, lock: bool) -> Iterator[JointEvent]:
-    """Joint events in which each clock advances by one of `advances` ticks."""
-    rest = (None, *(client.TICK for _ in range(clients)), *((None,) if lock else ()))
-    for each in product(advances, repeat=members):
-        name = "tick" if len(advances) == 1 else f"tick ({', '.join(map(str, each))})"
-        yield JointEvent(name, (*map(clock, each), *rest), properties.TICKS)
+    """Yield the joint events in which each member's clock advances by one of `advances`."""
+    # None stands for a component without a clock: the log, and the resource.
+    rest = [None, *(client.TICK for _ in range(clients))]
+    if lock:
+        rest.append(None)
+    for amounts in product(advances, repeat=members):
+        name = "tick" if len(advances) == 1 else f"tick ({', '.join(map(str, amounts))})"
+        yield JointEvent(name, (*map(clock, amounts), *rest), properties.TICKS)
 
 
 def _wanted(*choices: tuple[T, object]) -> Iterator[T]:
-    return (each for each, wanted in choices if wanted)
+    return (choice for choice, wanted in choices if wanted)
 
 
 def _bugs(names: Collection[str]) -> Bugs:

@@ -1,4 +1,11 @@
-"""Properties of leases, on the local states of components. The names are those of models/lease.py."""
+"""The properties that `kubeproof explore` checks in the model of etcd's leases. Their ids are those of models/lease.py.
+
+The invariants say that a lease lives for its full time after a grant or renewal, that responses to keepalives are truthful, and
+that keys and locks end with their lease. Witnesses are states that a meaningful search must reach, and the recovery properties
+say that no request or expired lease is stuck.
+
+Each predicate is applied to the states of all kinds of components, so it first tests which kind it has got.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +30,7 @@ class Lives:
     clock_ratio: int
 
     def outlived(self, since: int | None) -> bool:
-        """Whether the time to live may be over after `since` ticks of real time."""
+        """Return whether the time to live may be over after `since` ticks of real time."""
         return since is not None and self.ttl <= self.clock_ratio * since
 
     def since_granted(self, state: Local) -> bool:
@@ -34,7 +41,7 @@ class Lives:
         """A lease revoked as expired had its time to live since the confirmation of each leader that renewed it."""
         if not isinstance(state, Client) or state.end is not End.EXPIRED:
             return True
-        return all(self.outlived(each.since_ensured) for each in state.keepalives if each.result is Result.RENEWED)
+        return all(self.outlived(keepalive.since_ensured) for keepalive in state.keepalives if keepalive.result is Result.RENEWED)
 
 
 def revoked_when_expired(state: Local) -> bool:
@@ -43,17 +50,17 @@ def revoked_when_expired(state: Local) -> bool:
 
 
 def _answers(state: Local, result: Result) -> list[Keepalive]:
-    return [each for each in state.keepalives if each.result is result] if isinstance(state, Client) else []
+    return [keepalive for keepalive in state.keepalives if keepalive.result is result] if isinstance(state, Client) else []
 
 
 def not_renewed_when_revoked(state: Local) -> bool:
     """No keepalive was renewed whose lease had been revoked when the leader was confirmed."""
-    return not any(each.was_revoked for each in _answers(state, Result.RENEWED))
+    return not any(keepalive.was_revoked for keepalive in _answers(state, Result.RENEWED))
 
 
 def found_if_there(state: Local) -> bool:
     """A lease reported as not found was revoked, or not yet granted when the leader was confirmed."""
-    missed = any(each.was_granted for each in _answers(state, Result.NOT_FOUND))
+    missed = any(keepalive.was_granted for keepalive in _answers(state, Result.NOT_FOUND))
     return not missed or not isinstance(state, Client) or state.end is not End.LIVES
 
 
@@ -61,8 +68,8 @@ def has_leases_of_log(state: Local) -> bool:
     """A member's leases are those granted and not revoked by its applied entries, with the remaining time of the checkpoints."""
     if not isinstance(state, Member):
         return True
-    made = sorted(history_of(state.entries[: state.applied]).leases)
-    return made == [(each.id, each.ttl, each.remaining_ttl) for each in state.server.leases]
+    expected = sorted(history_of(state.entries[: state.applied]).leases)
+    return expected == [(lease.id, lease.ttl, lease.remaining_ttl) for lease in state.server.leases]
 
 
 def keys_have_leases(state: Local) -> bool:
@@ -70,13 +77,13 @@ def keys_have_leases(state: Local) -> bool:
     if not isinstance(state, Member):
         return True
     latest = {record.key: record for _, record in state.server.written.key}
-    lives = {each.id for each in state.server.leases}
-    return all(is_tombstone(each) or not each.lease or each.lease in lives for each in latest.values())
+    live_leases = {lease.id for lease in state.server.leases}
+    return all(is_tombstone(stored) or not stored.lease or stored.lease in live_leases for stored in latest.values())
 
 
 def one_owner(*states: Local) -> bool:
     """At most one live lease holds the lock."""
-    owners = [each for each in states if isinstance(each, Client) and each.token and each.end is End.LIVES]
+    owners = [state for state in states if isinstance(state, Client) and state.token and state.end is End.LIVES]
     return len(owners) <= 1
 
 
@@ -100,7 +107,7 @@ def renewed(state: Local) -> bool:
 
 def not_found(state: Local) -> bool:
     """A keepalive returned "not found" for a lease that had been granted."""
-    return any(each.was_granted for each in _answers(state, Result.NOT_FOUND))
+    return any(keepalive.was_granted for keepalive in _answers(state, Result.NOT_FOUND))
 
 
 def two_lead(one: Local, other: Local) -> bool:
@@ -110,20 +117,21 @@ def two_lead(one: Local, other: Local) -> bool:
 
 def checkpointed(state: Local) -> bool:
     """A primary has a lease with a checkpoint."""
-    return isinstance(state, Member) and state.server.is_primary and any(each.remaining_ttl for each in state.server.leases)
+    return isinstance(state, Member) and state.server.is_primary and any(lease.remaining_ttl for lease in state.server.leases)
 
 
 def cleared(state: Local) -> bool:
     """A lease's checkpoint was cleared."""
     if not isinstance(state, Log):
         return False
-    left = [history_of(state.entries[:place]).leases for place in range(len(state.entries) + 1)]
-    return any(any(was[2] for was in before) and after and not after[0][2] for before, after in pairwise(left))
+    leases_by_length = [history_of(state.entries[:length]).leases for length in range(len(state.entries) + 1)]
+    # A lease is (id, ttl, checkpoint), and a checkpoint of 0 means none.
+    return any(any(lease[2] for lease in before) and after and not after[0][2] for before, after in pairwise(leases_by_length))
 
 
 def replays(state: Local) -> bool:
     """A member has to replay entries that are not empty."""
-    return isinstance(state, Member) and not state.is_replayed and any(each.request is not None for each in state.entries)
+    return isinstance(state, Member) and not state.is_replayed and any(entry.request is not None for entry in state.entries)
 
 
 def both_work(one: Local, other: Local) -> bool:
@@ -132,7 +140,7 @@ def both_work(one: Local, other: Local) -> bool:
 
 
 def always(lives: Lives) -> dict[str, Property]:
-    """All properties by id."""
+    """Return all invariants by id."""
     properties = (
         Property(
             "revoked_only_if_expired", "A lease revoked as expired has expired at the latest term's leader.", revoked_when_expired
@@ -154,7 +162,7 @@ def always(lives: Lives) -> dict[str, Property]:
         Property("one_living_owner", "At most one live lease holds the lock.", one_owner, None),
         Property("no_write_of_a_former_owner", "No write of a former owner is accepted after one of a later owner.", in_order),
     )
-    return {each.id: each for each in properties}
+    return {invariant.id: invariant for invariant in properties}
 
 
 # ---- recovery
@@ -162,13 +170,13 @@ def always(lives: Lives) -> dict[str, Property]:
 
 def nobody_waits(*states: Local) -> bool:
     """No request is pending at a member."""
-    return not any(isinstance(each, Member) and each.leases.waiting for each in states)
+    return not any(isinstance(state, Member) and state.leases.waiting for state in states)
 
 
 def nothing_is_expired(*states: Local) -> bool:
     """No primary has an expired lease: it was revoked, or the member is no longer primary."""
-    members = [each for each in states if isinstance(each, Member)]
-    return all(each.expires_in_ms is None or each.expires_in_ms > 0 for state in members for each in state.server.leases)
+    members = [state for state in states if isinstance(state, Member)]
+    return all(lease.expires_in_ms is None or lease.expires_in_ms > 0 for state in members for lease in state.server.leases)
 
 
 BUDGETS = (TERMS, CRASHES, KEEPALIVES, REVOCATIONS, TICKS)

@@ -1,4 +1,7 @@
-"""Maps the local states, messages and steps of leases behind consensus to models/lease.py.
+"""The entry point of the refinement mapping from the model of etcd's leases to the proven specification, models/lease.py.
+
+`kubeproof explore` uses it to check that the specification allows each step of the implementation. `Map.abstract` translates a
+step, by combining the states from `views` with the actions from `steps`.
 
 An action of the specification reads a member and the log at once. Here they are components that call each other synchronously. So
 the receiver of a call knows the relevant part of its sender's state, and the action is refined by the log's step if it appends,
@@ -52,7 +55,7 @@ NO_FACTS: Facts = frozenset()
 
 
 def _time_of_members(action: Action) -> Action:
-    """The part of time passing that advances one member's clock."""
+    """Return the part of the action `time_passes` that advances one member's clock."""
     own = Variable("m", spec.Member)
     part = Action(action.name, (own, *action.parameters), action.says)
     parameters, body = action.updates[spec.remaining]
@@ -61,7 +64,7 @@ def _time_of_members(action: Action) -> Action:
 
 
 def _time_of_clients(action: Action) -> Action:
-    """The part of time passing for clients: the time since every past moment increases."""
+    """Return the part of the action `time_passes` that concerns clients: the time since every past moment increases."""
     part = Action("real_time_passes", action.parameters, action.says)
     part.updates = {symbol: update for symbol, update in action.updates.items() if symbol is not spec.remaining}
     return part
@@ -79,16 +82,16 @@ These have no guards, and their updates are independent.
 
 
 def leaves_out(model: Model) -> list[str]:
-    """Why a model cannot be checked; empty if it can."""
+    """Return the features of a model that this mapping does not cover."""
     return [] if isinstance(model.system, LeaseSystem) else ["other systems than lease"]
 
 
 def world(model: Model, system: LeaseSystem) -> World:
-    """Members, leases and keepalives by number; the possible terms and one that is never reached; durations in ticks."""
-    leases = [each.lease for each in system.clients]
-    keepalives = {each.context(place): each.lease for each in system.clients for place in range(each.keepalives)}
+    """Build the universes and constants. The terms include one that is never reached, and durations are in ticks."""
+    leases = [client.lease for client in system.clients]
+    keepalives = {client.context(position): client.lease for client in system.clients for position in range(client.keepalives)}
     parts = [joint.parts[: len(system.members)] for joint in model.joint_events]
-    passages = [tuple(advance_of(part.name) for part in each if part is not None) for each in parts]
+    passages = [tuple(advance_of(part.name) for part in clocks if part is not None) for clocks in parts]
     return World(
         universes={
             spec.Member: range(len(system.members)),
@@ -110,7 +113,7 @@ def world(model: Model, system: LeaseSystem) -> World:
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """The steps of members, the log and clients. The resource has no counterpart in the specification."""
+    """Translate the steps of members, the log and clients. The resource has no counterpart in the specification."""
     assert isinstance(model.system, LeaseSystem)
     common = world(model, model.system)
     mapped = Map(common, model.system)
@@ -118,7 +121,7 @@ def read(model: Model, taken: Iterable[Transition]) -> Reading:
     return Reading(common, first, list(taken), mapped.abstract)
 
 
-# ---- the map
+# ---- the mapping
 
 
 class Map:
@@ -133,21 +136,21 @@ class Map:
         self._seen = Once(self.views.seen)
         self._remembered = Once(remembered)
         self._log = Once(self.views.log)
-        self._clients = [Once(partial(self.views.client, each)) for each in system.clients]
+        self._clients = [Once(partial(self.views.client, client)) for client in system.clients]
         self._members: dict[tuple[int, Seen], Known] = {}
         self._told: dict[tuple[Known, Told, Facts], Known] = {}
         self._nothing = Known()
 
     def abstract(self, taken: Transition) -> Abstract:
-        """The step in terms of the specification."""
-        component, before, happens, step = taken
-        cause = happens.body if isinstance(happens, Message) else happens
-        told, given = self._arrives(component, before, cause)
-        claims = [fact for each in step.sends for fact in facts(each.to, each.body)]
+        """Translate a step into the specification's terms."""
+        component, before, trigger, step = taken
+        cause = trigger.body if isinstance(trigger, Message) else trigger
+        sender_state, given = self._arrives(component, before, cause)
+        claims = [fact for message in step.sends for fact in facts(message.to, message.body)]
         if isinstance(before, Member) and not before.is_late:
-            claims += (fact for each in step.sends for fact in facts_of_primary(each.body))
+            claims += (fact for message in step.sends for fact in facts_of_primary(message.body))
         return Abstract(
-            self._with(self.known(component, before), told, given),
+            self._with(self.known(component, before), sender_state, given),
             given,
             tuple([Call(name, tuple(arguments.items())) for name, arguments in self._calls(component, before, cause, step)]),
             self.known(component, step.state),
@@ -155,7 +158,7 @@ class Map:
         )
 
     def known(self, component: int, state: object) -> Known:
-        """The facts about a component."""
+        """Return what the state of a component determines in the specification."""
         if isinstance(state, Member):
             at = component, self._seen(state)
             if at not in self._members:
@@ -169,7 +172,7 @@ class Map:
         return self._remembered(state) if isinstance(state, Member) else NO_FACTS
 
     def _arrives(self, component: int, before: object, cause: object) -> tuple[Told, Facts]:
-        """The sender's state and the facts that a cause conveys to a component."""
+        """Return what a call conveys to its receiver: a part of the sender's state, and facts."""
         if isinstance(before, Log):
             if isinstance(cause, Proposal) and not is_lost(before, cause):
                 return self.views.told_to_log(cause), facts_for_log(before, cause)
@@ -177,28 +180,28 @@ class Map:
         given = self._counts_on(before).union(facts(component, cause))
         return self.views.told_to_member(before, cause) if isinstance(before, Member) else NOTHING_TOLD, given
 
-    def _with(self, known: Known, told: Told, given: Facts) -> Known:
-        """The facts of a component when it receives a call. Facts of the call override the component's own."""
+    def _with(self, known: Known, sender_state: Told, given: Facts) -> Known:
+        """Return what a component knows when it receives a call. The facts of the call override its own."""
         new = frozenset((relation, at) for relation, at in given if at in known.closed.get(relation, ()))
-        if told == NOTHING_TOLD and not new:
+        if sender_state == NOTHING_TOLD and not new:
             return known
-        key = known, told, new
+        key = known, sender_state, new
         if key not in self._told:
             both = self._told[key] = Known(
                 {relation: set(tuples) for relation, tuples in known.true.items()},
                 {relation: {at for at in tuples if (relation, at) not in new} for relation, tuples in known.closed.items()},
                 {function: dict(assigned) for function, assigned in known.values.items()},
             )
-            set_false(both, told.false)
-            for function, at, value in told.values:
+            set_false(both, sender_state.false)
+            for function, at, value in sender_state.values:
                 both.assign(function, at, value)
         return self._told[key]
 
     def _calls(self, component: int, before: object, cause: object, step: Step) -> Iterator[Proposes]:
         if isinstance(before, Member):
             assert isinstance(step.state, Member)
-            seen = self._seen(before), self._seen(step.state)
-            yield from calls_of_member(component, before, cause, step, seen, self.passages)
+            views = self._seen(before), self._seen(step.state)
+            yield from calls_of_member(component, before, cause, step, views, self.passages)
         elif isinstance(before, Log):
             yield from calls_of_log(before, cause)
         elif isinstance(before, Client):
