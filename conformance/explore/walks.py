@@ -2,7 +2,7 @@
 
 Each walk has a random weight for each kind of event of each component, and for each link (swarm testing: Groce et al., ISSTA
 2012). In some walks a component therefore hardly ever times out, in others the messages on one link are slow. Counterexamples
-are shrunk: first, steps are left out as long as the property is still violated (delta debugging, by halves); then a search
+are shrunk: first, steps are omitted as long as the property is still violated (delta debugging, by halves); then a search
 around the path's states looks for shorter paths between them.
 """
 

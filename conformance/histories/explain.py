@@ -1,6 +1,6 @@
 """Shrinks a history that is not linearizable to a few operations that conflict whatever the others did: its *core*.
 
-Simply deleting operations could create new violations, such as a read of a value that nobody wrote. So operations only lose
+Simply deleting operations could create new violations, such as a read of a value without a write. So operations only lose
 their responses. Such an operation may have happened at any time, or never, which only allows more orders. Responses are removed
 as long as no order is legal, and each one that remains is needed. judge.py calls this when the search has failed.
 """
@@ -18,7 +18,7 @@ from kubeproof.conformance.run.limits import LimitReached, Limits
 STEPS = 10_000
 """The steps of one attempt. If they do not suffice, the operation keeps its response."""
 MOST_FAILURES = 20
-"""After so many attempts without a result, no further one is made."""
+"""After this many attempts without a result, no further one is made."""
 LARGEST_CORE = 20
 """A larger conflict would explain nothing to a reader, so none is reported."""
 MOST_OPERATIONS = 500_000

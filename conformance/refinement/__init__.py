@@ -4,7 +4,7 @@ The specifications in models/ are proven for any size, but are not the code that
 states and steps of an explored model into their terms. Each step must then be a sequence of the specification's actions, or a
 *stutter*, which changes nothing that it mentions. So the proven invariants apply to the code, within the explored bounds.
 
-- maps.py defines mappings, which each system supplies. checking.py applies one to an exploration.
+- maps.py defines mappings, which each system supplies. conformance/scenarios applies them to explorations.
 - judge.py checks one step of one component, and locality.py justifies looking at that component alone. scope.py and once.py
   serve its caches.
 - whole.py handles mappings of whole global states.

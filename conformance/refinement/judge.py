@@ -45,7 +45,7 @@ class Call(NamedTuple):
 class Known:
     """The part of the specification's state that a component's local state determines. All other tuples are unknown.
 
-    Instances are compared by identity, which makes them cheap keys of caches. They must not change once a Judge has them.
+    Instances are compared by identity, which makes them cheap keys of caches. They must not change once they are checked.
     """
 
     true: dict[Relation, Tuples] = field(default_factory=dict)

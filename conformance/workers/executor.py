@@ -1,6 +1,6 @@
 """The interface through which commands run independent tasks, and its sequential implementation.
 
-A command passes a function and its tasks, such as files to check, and gets the results as they finish. The user's options
+A command passes a function and its tasks, such as scenarios, and gets the results as they finish. The user's options
 decide whether that happens here, in forked processes (processes.py) or on a ray cluster (cluster.py). The result of a task does
 not depend on that.
 """

@@ -64,7 +64,8 @@ def add_new(keys: Any, found: Any, words: Any, length: int) -> int:
     count = 0
     for at in range(length):
         if add_key(keys, words[at]):
-            found[count, 0], found[count, 1] = found[at, 0], found[at, 1]
+            found[count, 0] = found[at, 0]
+            found[count, 1] = found[at, 1]
             count += 1
     return count
 

@@ -215,7 +215,7 @@ PAIRS, ROWS, ENDS, ENDLESS = range(4)
 class Asked(NamedTuple):
     """The combinations of components that properties are called with: `columns`, padded, and their `sizes`.
 
-    `concerned` lists the combinations of each component by number, and finally all of them; the list of a component begins at
+    `concerned` lists the combinations of each component by number, and finally all of them; the list of a component starts at
     `first[component]`. Ids differ between components, so the keys of different combinations differ, too.
     """
 

@@ -140,7 +140,7 @@ class _Reader:
             self._note(self._headers[-1], end)
         elif not is_unknown and response.revision < 1:
             raise CannotBeJudged(f"resp.header.revision: expected at least 1, got {response.revision}")
-        # Rejected requests, queries and renewals of leases, and reads without a response have no place in the order.
+        # Rejected requests, queries and renewals of leases, and reads without a response are not part of the order.
         if response is None or converted.type == "lease" or (is_unknown and (converted.range or is_stale)):
             return
         if isinstance(exchange.resp, recorded.TxnResponse):

@@ -35,7 +35,7 @@ TTL_S = 2, 5
 FUTURE = 10**9
 """A read at this revision fails, and with it the whole transaction."""
 RECENT = 20
-"""Reads of the past and compactions go back so many revisions."""
+"""Reads of the past and compactions go back up to this many revisions."""
 
 
 class Requests:
