@@ -1,7 +1,8 @@
-"""What there is to explore, check, prove and simulate: a row for each subject.
+"""The registry of the systems that kubeproof can explore, check and simulate, such as Raft, etcd or a control plane.
 
-Commands, scenario files and help texts take their choices from here. Code is named as `module:name`, below `kubeproof`, and
-imported when it is needed, so that `kubeproof check` loads no model and `--help` loads nothing.
+Commands, scenario files and help texts take their choices from this table, so adding a system means adding a row. Code is named
+as `module:name`, below `kubeproof`, and imported when it is needed, so that `kubeproof check` loads no model and `--help` loads
+nothing.
 """
 
 from __future__ import annotations
@@ -24,9 +25,9 @@ class Subject(NamedTuple):
 
     - `model`: makes what `kubeproof explore` explores. Its keyword arguments are the sizes (integers) and options (booleans) of
       scenarios.
-    - `maps`: how the specification of each name views the model (`--refines`).
-    - `bugs`: modules that declare documented bugs, which scenarios switch on.
-    - `formats`: the recordings that `kubeproof check` judges, a row each (run/format.py).
+    - `maps`: the refinement mapping from the model to each specification (`--refines`).
+    - `bugs`: modules that declare documented bugs, which scenarios inject.
+    - `formats`: the formats of traces that `kubeproof check` reads (run/format.py).
     - `simulation`: the package whose `simulate` makes random Runs, and whose `remake` repeats one.
     """
 
@@ -173,13 +174,13 @@ SIMULATIONS = {subject.name: subject.simulation for subject in SUBJECTS if subje
 
 
 def model_of(name: str) -> Callable[..., Model]:
-    """The function that makes the model of a subject, one of MODELS."""
+    """Return the function that builds the model of a system in MODELS."""
     model: Callable[..., Model] = _named(MODELS[name])
     return model
 
 
 def map_of(specification: str) -> RefinementMap:
-    """How a specification views its subject's model, one of MAPS."""
+    """Return the first refinement mapping of a specification in MAPS."""
     mapping: RefinementMap = _named(MAPS[specification])
     return mapping
 
@@ -191,29 +192,29 @@ def maps_of(specification: str) -> Iterator[RefinementMap]:
 
 @cache
 def formats() -> tuple[AnyFormat, ...]:
-    """The formats of all subjects."""
+    """Return the trace formats of all systems."""
     return tuple([row for subject in SUBJECTS if subject.formats is not None for row in _named(subject.formats)])
 
 
 def simulation_of(name: str) -> Any:
-    """The simulation of a subject, one of SIMULATIONS."""
+    """Return the package that simulates a system in SIMULATIONS."""
     return import_module(f"kubeproof.{SIMULATIONS[name]}")
 
 
 @cache
 def known_bugs() -> dict[str, Bug]:
-    """Every documented bug that can be switched on, by its name, which no other subject uses."""
+    """Return every documented bug that can be injected, by its name, which is unique across systems."""
     modules = [module for subject in SUBJECTS for module in subject.bugs]
     return {name: bug for module in modules for name, bug in _named(f"{module}:KNOWN_BUGS").items()}
 
 
 def subject_of_bug(name: str) -> str | None:
-    """The name of the subject that declares this bug, if one does."""
+    """Return the name of the system that declares this bug, if one does."""
     return next((each.name for each in SUBJECTS for module in each.bugs if name in _named(f"{module}:KNOWN_BUGS")), None)
 
 
 def module_file(name: str) -> Path:
-    """The file of the module with the function `model_of(name)`."""
+    """Return the file that defines the model of a system."""
     module = import_module(f"kubeproof.{MODELS[name].partition(':')[0]}")
     assert module.__file__ is not None
     return Path(module.__file__)

@@ -1,4 +1,10 @@
-"""The command line. docs/command-line.md specifies its commands, options, fields and exit codes."""
+"""The command line, built with click. docs/command-line.md is its contract: results, shared options and exit codes.
+
+main.py lists the commands, most of which have a module of their name. A command only parses its options, imports its engine,
+and passes a function that checks one input to a Report (output.py), which prints each result and returns the exit code.
+options.py has the shared options. junit.py, sarif.py and annotations.py write results for CI systems. The docstring of a
+command is its `--help`, from which docs/reference/commands.md is generated.
+"""
 
 import sys
 

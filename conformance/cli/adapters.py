@@ -1,4 +1,8 @@
-"""`kubeproof adapters`."""
+"""`kubeproof adapters`: downloads or builds the third-party Raft libraries that `--node NAME` can explore.
+
+They do not ship with kubeproof, since some need Go or Rust, and others are old releases with known bugs. The installers are in
+nodes/. A library that cannot be installed is skipped, which is an error only if the user has named it.
+"""
 
 from __future__ import annotations
 
@@ -27,25 +31,26 @@ def adapters(names: tuple[str, ...]) -> int:
     from kubeproof.conformance.nodes.installed import CannotBeInstalled
 
     known = installers()
+    # A name without its suffix, such as pysyncobj, stands for all releases.
     chosen = [each for each in known if not names or each in names or each.partition("-")[0] in names]
     for name in names:
         if not any(name in (each, each.partition("-")[0]) for each in chosen):
             raise click.UsageError(f"expected NAME to be one of {', '.join(known)}, got {name}")
-    left_out = False
+    has_skipped = False
     for name in chosen:
-        was_there = not_installed(name) is None
+        was_installed = not_installed(name) is None
         try:
             known[name]()
-            state = "was installed already" if was_there else "installed"
+            state = "was installed already" if was_installed else "installed"
         except CannotBeInstalled as error:
-            left_out = True
+            has_skipped = True
             state = f"skipped: {error}"
         click.echo(f"{name:16}  {state}")
-    return 2 if names and left_out else 0
+    return 2 if names and has_skipped else 0
 
 
 def installers() -> dict[str, Callable[[], None]]:
-    """The installer of each implementation, by the name that `--node` accepts."""
+    """Return the installer of each implementation, by the name that `--node` accepts."""
     from kubeproof.conformance.nodes.catalogue import PYSYNCOBJ, RAFTOS
     from kubeproof.conformance.nodes.programs import PROGRAMS
     from kubeproof.conformance.nodes.pysyncobj import versions

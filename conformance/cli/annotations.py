@@ -1,6 +1,7 @@
-"""Annotations on GitHub: a line of this form in the log of a job appears beside the line of the file.
+"""Prints failures as annotations of GitHub Actions, so that they appear at their lines in a pull request.
 
-They go to stderr, where they do not mix with `--json`.
+An annotation is a line such as `::error file=app.yaml,line=7::message` in the job's log. They are printed if GITHUB_ACTIONS is
+true, on stderr, where they do not mix with `--json`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""`kubeproof bugs`: check that each documented bug is found, and only if it is present."""
+"""`kubeproof bugs`: shows that kubeproof finds the documented bugs of Raft, etcd and Kubernetes.
+
+Each bug can be injected, and has a scenario that is explored twice: it must be violated with the bug, and hold without it. That
+tests the checker itself. scenarios/track_record.py does the work; this module selects the bugs and prints their table.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from kubeproof.conformance.cli.completion import completing
 from kubeproof.conformance.cli.options import cluster_option, limit_options
 from kubeproof.conformance.cli.output import Report, row
 from kubeproof.conformance.cli.table import print_table
-from kubeproof.conformance.report.results import coloured, lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, coloured, lines_for_people, printable
 from kubeproof.conformance.run.details.exploration import BugDetails
 from kubeproof.conformance.run.verdict import Result
 
@@ -50,26 +54,30 @@ def bugs(ids: tuple[str, ...], list_: bool, cluster: Cluster | None, report: Rep
         return 0
     shown = {id_: scenarios[bug] for id_ in ids if (bug := bug_named(id_)) in scenarios} if ids else scenarios
     rows = [("bug", "reference", "property"), *[(id_, reference(each), str(each.property)) for id_, each in shown.items()]]
-    name, source, broken = (max(map(len, column)) for column in zip(*rows, strict=True))
-    heads = ("bug", name), ("reference", source), ("property", broken), ("steps", 5), ("     states", 11), ("seconds", 0)
-    header = iter([" " * 10 + row(*heads)])  # the first row uses it up
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    widths += [5, 11, 0]
+    heads = (*rows[0], "steps", "     states", "seconds")
+    header = iter([INDENT + row(*zip(heads, widths, strict=True))])  # An iterator, so that only the first result prints it.
 
-    def lines(result: Result) -> list[str]:
+    def format_bug(result: Result) -> list[str]:
         details = result.details
         if not isinstance(details, BugDetails):
             return lines_for_people(result)
-        found = details.reference, str(result.property), details.steps, details.states
-        cells = row((result.subject, name), *zip(found, (source, broken, 5, 11), strict=True), (f"{result.seconds:.1f} s", 0))
-        below = [result.message, *(_counterexample(details) if ids else ())]
-        return [*header, f"{coloured(result.verdict)}  {cells}", *[f"          {printable(each)}" for each in below if each]]
+        values = result.subject, details.reference, str(result.property), details.steps, details.states, f"{result.seconds:.1f} s"
+        cells = row(*zip(values, widths, strict=True))
+        below = [result.message]
+        if ids:
+            below += _counterexample(details)
+        return [*header, f"{coloured(result.verdict)}  {cells}", *[INDENT + printable(line) for line in below if line]]
 
     chosen = list(ids)
-    for id_, scenario in () if ids else scenarios.items():
-        if (why := left_out(scenario)) is None:
-            chosen.append(id_)
-        else:
-            click.echo(f"skipped: {id_}: {why}", err=True)
-    return report.judge("bug", chosen, judge, lines, cluster or local_processes(len(chosen)))
+    if not ids:
+        for id_, scenario in scenarios.items():
+            if (why := left_out(scenario)) is None:
+                chosen.append(id_)
+            else:
+                click.echo(f"skipped: {id_}: {why}", err=True)
+    return report.judge("bug", chosen, judge, format_bug, cluster or local_processes(len(chosen)))
 
 
 def _counterexample(details: BugDetails) -> list[str]:

@@ -1,4 +1,9 @@
-"""`kubeproof compare`: compare an implementation of Raft with the reference."""
+"""`kubeproof compare`: a differential test of a Raft library against the reference implementation.
+
+Both get the same event in the same state, for every state that a scenario reaches or along random walks, and must send the same
+messages and reach the same state. scenarios/compare.py does that. This module chooses the mode, and prints the differences,
+grouped by the fields that differ.
+"""
 
 from __future__ import annotations
 
@@ -10,12 +15,11 @@ import msgspec
 
 from kubeproof.conformance.cli.options import engine_options, set_option, threads_option
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, lines_for_people, printable
 from kubeproof.conformance.run.details.raft import ComparisonDetails, DifferenceGroup
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
 
-INDENT = " " * 10
 CAUSES_SHOWN = 10
 TEXT_MAX = 400
 
@@ -58,7 +62,7 @@ def compare(
     if observable and steps:
         raise click.UsageError("expected no --steps with --observable: random walks compare the whole state")
 
-    def judge(name: str, limits: Limits) -> Result:
+    def compare_scenario(name: str, limits: Limits) -> Result:
         if steps:
             return compare_at_random(name, settings, node, steps, seed, limits)
         with progress_line() as show:
@@ -66,11 +70,11 @@ def compare(
                 return compare_observable(name, settings, node, limits, show)
             return compare_all(name, settings, node, limits, threads or available_processors(), show)
 
-    return report.judge("comparison", scenarios, judge, comparison_lines)
+    return report.judge("comparison", scenarios, compare_scenario, comparison_lines)
 
 
 def comparison_lines(result: Result) -> list[str]:
-    """The differing fields of each cause, the first step in which they differ, and both values of each field."""
+    """Return the result, and for each group of differences its fields, its first step, and both values of each field."""
     lines = lines_for_people(result)
     if not isinstance(result.details, ComparisonDetails):
         return lines
@@ -93,7 +97,7 @@ def _lines(cause: DifferenceGroup) -> Iterator[str]:
 
 
 def _at(value: Any, field: str) -> Any:
-    """The value of a field. For lists, the values of the field in all items that have fields."""
+    """Return the value at a dotted path. Where the path crosses a list, return the values of all its items."""
     for name in field.split("."):
         value = _inside(value, name)
     return value

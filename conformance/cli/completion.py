@@ -1,4 +1,8 @@
-"""Completion in the shell: names where a command knows them, and files everywhere else."""
+"""Tab completion for bash, zsh and fish.
+
+Many arguments take either a shipped name, such as a scenario's, or a file. So known names are offered first, and files if none
+matches. Importing this module registers that fallback with click.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ Complete = Callable[[click.Context, click.Parameter, str], list[CompletionItem]]
 
 
 def completing(names: Callable[[], Iterable[str]]) -> Complete:
-    """Complete an argument with these names."""
+    """Return a callback for `shell_complete`. The names are loaded only when the user presses Tab."""
 
     def complete(_context: click.Context, _parameter: click.Parameter, incomplete: str) -> list[CompletionItem]:
         return [CompletionItem(name) for name in names() if name.startswith(incomplete)]

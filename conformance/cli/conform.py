@@ -1,4 +1,9 @@
-"""`kubeproof conform`: check a real controller manager, scheduler or store."""
+"""`kubeproof conform`: tests a real kube-controller-manager, kube-scheduler or store, such as a fork or a new release.
+
+The first two subcommands run the component against the reference's API server with injected faults, as `kubeproof operator`
+does. They differ only in the component, so one function defines both. conform_store.py has the third. The tests are in
+conform/.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +43,7 @@ def conform() -> None:
 
 
 class _WithCommand(click.Command):
-    """Takes the words after `--` apart from the plans, since click would join them."""
+    """A command that separates the words after `--` from the plans, which click would join."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         end = args.index("--") if "--" in args else len(args)
@@ -76,14 +81,14 @@ def _add_command(name: str, example: str) -> None:
         if forbids:
             require_hazards(forbids, plans, component)
 
-        def judge(plan: str, limits: Limits) -> Result:
+        def check_plan(plan: str, limits: Limits) -> Result:
             title = f"{plan} ({plans.index(plan) + 1} of {len(plans)})"
             out = None if options.out is None else str(Path(options.out, re.sub(r"\W+", "-", plan).strip("-")))
             with progress() as show:
                 shown = (lambda text: show(f"{title}: {text}")) if show else None
                 return check_component(plan, subject, options._replace(progress=shown, out=out), limits)
 
-        return report.judge(KIND, plans, judge, component_lines)
+        return report.judge(KIND, plans, check_plan, component_lines)
 
 
 def _list_plans(component: Component) -> None:

@@ -1,4 +1,8 @@
-"""`kubeproof conform store`: whether a running store gives Kubernetes what it needs."""
+"""`kubeproof conform store`: tests whether a running etcd, or a replacement, behaves as kube-apiserver needs.
+
+A store may implement etcd's API and still break Kubernetes, for example with a watch that skips events. This module has the
+options for the connection; the checks, one for each need, are in conform/store/.
+"""
 
 from __future__ import annotations
 

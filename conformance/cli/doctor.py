@@ -1,4 +1,8 @@
-"""`kubeproof doctor`: list optional parts, and how to get them."""
+"""`kubeproof doctor`: shows which optional dependencies are installed, what each is for, and how to get it.
+
+These are Python extras, external programs such as etcd and kubectl, and third-party Raft libraries. It is where a user looks
+when a command has skipped something. Missing parts are no error.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +42,7 @@ def doctor() -> int:
 
 
 def _parts() -> Iterator[tuple[str, str, str]]:
-    """The name of each part, what it is for, and its state."""
+    """Yield the name of each part, what it is for, and its state."""
     from kubeproof.conformance.cli.adapters import installers
     from kubeproof.conformance.nodes.catalogue import not_installed
     from kubeproof.conformance.run.cache import cache_folder

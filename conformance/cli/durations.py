@@ -1,4 +1,8 @@
-"""Durations on the command line, as the flags of Kubernetes have them (Go's time.ParseDuration)."""
+"""Parses durations such as 15s or 1m30s on the command line, as Go's time.ParseDuration does.
+
+So users can copy the values of their `--leader-elect-*` flags into `kubeproof failover-time`. The result is an exact fraction,
+since rounding could change a comparison of two deadlines.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,8 @@ class Duration(click.ParamType):  # type: ignore[type-arg] # generic only since 
         if isinstance(value, Fraction):
             return value
         text = str(value).strip().removeprefix("+")
-        text += "s" if re.fullmatch(NUMBER, text) else ""
+        if re.fullmatch(NUMBER, text):
+            text += "s"
         parts = re.findall(PART, text) if re.fullmatch(f"(?:{PART})+", text) else []
         seconds = sum([Fraction(number) * UNITS[unit] for number, unit in parts], Fraction(0))
         if not seconds:

@@ -1,4 +1,8 @@
-"""`kubeproof envtest`."""
+"""`kubeproof envtest`: lets an operator's existing envtest suite run on the reference instead of real binaries.
+
+controller-runtime's envtest starts the `kube-apiserver` and `etcd` that it finds in $KUBEBUILDER_ASSETS. This command writes
+stand-ins with those names (envtest/assets.py), and prints their folder.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""`kubeproof explore`: visit every state of a small system."""
+"""`kubeproof explore`: model-checks a small system by visiting every reachable state.
+
+The input is a scenario, which names a system with its size and faults, or a user's model in Python. This module rejects options
+that exclude each other, and dispatches to one of three modes: the exhaustive search (scenarios/explore.py), random walks
+(scenarios/walk.py), or the table of all failovers (explore_all.py).
+"""
 
 from __future__ import annotations
 
@@ -122,13 +127,14 @@ def explore(
         return 0
     from kubeproof.conformance.scenarios.track_record import left_out
 
-    for path in shipped(group) if group else ():
-        if release and load(path.stem).find_release() is None:
-            click.echo(f"skipped: {path.stem}: it has no release of Kubernetes", err=True)
-        elif node is None and (why := left_out(load(path.stem))):
-            click.echo(f"skipped: {path.stem}: {why}", err=True)
-        else:
-            scenarios = (*scenarios, path.stem)
+    if group:
+        for path in shipped(group):
+            if release and load(path.stem).find_release() is None:
+                click.echo(f"skipped: {path.stem}: it has no release of Kubernetes", err=True)
+            elif node is None and (why := left_out(load(path.stem))):
+                click.echo(f"skipped: {path.stem}: {why}", err=True)
+            else:
+                scenarios = (*scenarios, path.stem)
     if not scenarios and not models:
         raise click.UsageError("expected a SCENARIO, --model, --group or --list")
     if node is not None and models:
@@ -159,10 +165,12 @@ def explore(
         return explore_all(table, cluster or processes(threads or available_processors()), report)
     subjects = (*scenarios, *models)
     # All workers share a single search; of several, each is done by one worker.
-    sharing, executor = (cluster, None) if len(subjects) == 1 and not walks else (None, cluster)
+    is_single_search = len(subjects) == 1 and not walks
+    sharing = cluster if is_single_search else None
+    executor = None if is_single_search else cluster
     threads_ = threads or (1 if executor else available_processors())
 
-    def judge(name: str, limits: Limits) -> Result:
+    def search(name: str, limits: Limits) -> Result:
         with progress_line() as show:
             how = How(threads_, exact, checkpoint, progress=show, refines=refines, node=node, keeps_steps=True, cluster=sharing)
             how = replace(how, keeps_own_steps=keep_steps, forbids=forbids)
@@ -178,11 +186,11 @@ def explore(
             return walk(name, own.scenario(settings=settings), walks or 0, seed, limits, forbids)
 
     lines = partial(exploration_lines, verbose=verbose)
-    return report.judge("exploration", subjects, take_walks if walks else judge, lines, executor)
+    return report.judge("exploration", subjects, take_walks if walks else search, lines, executor)
 
 
 def _listed(groups: Iterable[str]) -> Iterator[tuple[str, ...]]:
-    """Group, name, expected verdict, system and size of each scenario that ships."""
+    """Yield the group, name, expected verdict, system and size of each scenario that ships."""
     from kubeproof.conformance.scenarios.scenario import load, shipped
 
     for group in groups:

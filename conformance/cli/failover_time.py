@@ -1,4 +1,9 @@
-"""`kubeproof failover-time`: how long nobody leads after a failure, and whether two may."""
+"""`kubeproof failover-time`: evaluates the timing flags of a leader election.
+
+From the lease duration, the renew deadline and the retry period, systems/election/failover_time.py computes how long each kind
+of failure leaves no leader, and whether two can be active at once. This module makes a result of that. A paused leader can
+overlap with its successor under any timing, so only the other failures count as a violation.
+"""
 
 from __future__ import annotations
 
@@ -35,14 +40,14 @@ def failover_time(lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio
     """
     from kubeproof.conformance.systems.election.failover_time import Timing, failures, outage_survived
 
-    def judge(subject: str, _limits: Limits) -> Result:
+    def check_timing(subject: str, _limits: Limits) -> Result:
         try:
             timing = Timing(lease, renew, retry, releases)
         except ValueError as error:
             raise InvalidInput("timing", None, str(error)) from error
         ratio = _ratio(clock_ratio)
         found = [*failures(timing, ratio)]
-        unsafe = [each.name for each in found if each.together is not None and each.name != "pause"]
+        unsafe = [failure.name for failure in found if failure.together is not None and failure.name != "pause"]
         rows = {
             each.name: FailoverTimes(float(each.alone.first), float(each.alone.last), _number(each.together)) for each in found
         }
@@ -53,7 +58,7 @@ def failover_time(lease: Fraction, renew: Fraction, retry: Fraction, clock_ratio
         details = TimingDetails(rows, float(outage_survived(timing, ratio)))
         return Result(subject, "timing", verdict, "one_leader" if unsafe else None, message, details=details)
 
-    return report.judge("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], judge, format_timing)
+    return report.judge("timing", [f"{float(lease):g}/{float(renew):g}/{float(retry):g} s"], check_timing, format_timing)
 
 
 def _ratio(text: str) -> Fraction:

@@ -1,4 +1,9 @@
-"""`kubeproof check --model`: the model of the object that a client history is about."""
+"""Resolves the option `--model` of `kubeproof check`.
+
+A client history is linearizable only with respect to a sequential model of the shared object, such as a register or a mutex.
+The option names a built-in model, or a Python file with a subclass of histories.Model. An exception in that file is the user's
+mistake, and is reported with its line instead of as an internal error.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +31,7 @@ class Chosen(NamedTuple):
 
 @contextmanager
 def chosen_model(name: str | None) -> Iterator[Chosen]:
-    """The model with a name, or that of a user's file, which stays imported while the context lasts."""
+    """Yield the built-in model of this name, or that of a user's file, which stays imported during the block."""
     if name is None:
         yield Chosen()
         return
@@ -47,12 +52,15 @@ def chosen_model(name: str | None) -> Iterator[Chosen]:
 
 
 def _defined(path: str, module: ModuleType, name: str) -> Model:
-    """An instance of the class with this name, or of the only one."""
+    """Return an instance of the file's model class with this name, or without a name, of its only one."""
     from kubeproof.conformance.histories import Model
 
     models = {key: each for key, each in vars(module).items() if isinstance(each, type) and issubclass(each, Model)}
     own = {key: each for key, each in models.items() if each.__module__ == module.__name__}
-    if name not in own and (name or len(own) != 1):
-        wanted = f"a class {name}{similar(name, own)}" if name else f"one class, got {', '.join(own) or 'none'}"
-        raise InvalidInput(path, None, f"expected {wanted}: a subclass of kubeproof.conformance.histories.Model")
-    return own[name]() if name else next(iter(own.values()))()
+    if name in own:
+        return own[name]()
+    if not name and len(own) == 1:
+        [only] = own.values()
+        return only()
+    wanted = f"a class {name}{similar(name, own)}" if name else f"one class, got {', '.join(own) or 'none'}"
+    raise InvalidInput(path, None, f"expected {wanted}: a subclass of kubeproof.conformance.histories.Model")

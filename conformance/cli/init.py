@@ -1,4 +1,9 @@
-"""`kubeproof init`: prepare a repository of one's own."""
+"""`kubeproof init`: writes a first configuration for a user's repository, so that `kubeproof verify` works right away.
+
+It looks for Helm charts, kustomizations, plain manifests and a kubebuilder operator, and lists them in kubeproof.toml or
+pyproject.toml. It only creates or appends, and never replaces what the user has written. With `--examples` it copies the inputs
+of the README instead.
+"""
 
 from __future__ import annotations
 
@@ -89,11 +94,12 @@ def _find_entries(root: Path) -> dict[str, str]:
 
     entries = {}
     folders = [root, *[root / name for name in HIDDEN if (root / name).is_dir()]]
-    for each in chain.from_iterable(search_folder(folder, Limits()) for folder in folders):
-        if each.may_have_pods():
-            fields = {"files": name_paths(each), "values": [*each.chart.values] if each.chart else []}
+    for application in chain.from_iterable(search_folder(folder, Limits()) for folder in folders):
+        if application.may_have_pods():
+            fields = {"files": name_paths(application), "values": [*application.chart.values] if application.chart else []}
             written = [f"{name} = {json.dumps(paths, ensure_ascii=False)}" for name, paths in fields.items() if paths]
-            entries[each.name if each.chart or each.kustomization else " ".join(fields["files"])] = f"{{ {', '.join(written)} }}"
+            title = application.name if application.chart or application.kustomization else " ".join(fields["files"])
+            entries[title] = f"{{ {', '.join(written)} }}"
     return entries
 
 
@@ -111,6 +117,9 @@ def _write_examples(folder: Path) -> int:
 
 
 def _append(path: Path, text: str) -> None:
+    """Append text to a file after a blank line, or create the file."""
     before = path.read_text("utf-8") if path.exists() else ""
+    if before:
+        before = before.removesuffix("\n") + "\n\n"
     with replacing(str(path), "init") as file:
-        file.write((before + ("\n" if before.endswith("\n") else "\n\n" if before else "") + text).encode())
+        file.write((before + text).encode())

@@ -1,4 +1,8 @@
-"""`kubeproof interaction`: run etcd-io/raft's datadriven files."""
+"""`kubeproof interaction`: runs the test files of etcd-io/raft on the reference implementation of Raft.
+
+Such a "datadriven" file is a script of directives, such as `campaign 1`, each with its expected output. Equal output shows that
+the reference behaves like etcd's library. The runner is in systems/raft/interaction/.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Results as JUnit XML, which most CI systems show. `violated` is a failure; `invalid` and `unknown` are errors."""
+"""Writes results as JUnit XML for `--junit`, which most CI systems display as a test report.
+
+Each result is a test case, with the text that the terminal would print. `violated` is a failure; `invalid` and `unknown` are
+errors.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""`kubeproof`: the group of all commands, and the exit codes.
+"""The entry point of the `kubeproof` program: dispatches to a command, and turns every exception into an exit code.
 
-Each command is in a module of this folder, which is imported when it is needed. Engines are imported only when their command
-runs, so that `kubeproof --help` starts fast.
+Scripts rely on 1 meaning a violation, so neither a usage error, a closed pipe nor a crash may exit with Python's or click's
+default codes. Each command is in a module of this folder, which is imported when it is needed. Engines are imported only when
+their command runs, so that `kubeproof --help` starts fast.
 """
 
 from __future__ import annotations
@@ -87,7 +88,7 @@ class _ReaderGone(Exception):
 
 
 class _ImportedOnUse(UserDict[str, Any]):
-    """The commands by their names."""
+    """The commands by their names. Looking one up imports its module."""
 
     def __getitem__(self, name: str) -> click.Command:
         if name not in self.data:
@@ -98,6 +99,8 @@ class _ImportedOnUse(UserDict[str, Any]):
 
 
 class _Commands(click.Group):
+    """click's group, with `kubeproof help`, sections in the help, suggestions for typos, and a quiet end on a closed pipe."""
+
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if args[:1] == ["help"]:  # as in git and kubectl
             args = [*[each for each in args if each != "help"], "--help"]

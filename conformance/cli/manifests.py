@@ -1,4 +1,9 @@
-"""`kubeproof manifests`: what a rollout, a drain or a lost zone can do to your workloads."""
+"""`kubeproof manifests`: explores what a rollout, a drain or a lost zone can do to the workloads of a chart or of YAML files.
+
+This module combines the options with the repository's configuration, and prints a result for each event, followed by the notes
+and patches that the events share. `kubeproof verify` reuses that output. The search starts in
+systems/kubernetes/manifests/checking.py.
+"""
 
 from __future__ import annotations
 
@@ -96,7 +101,7 @@ def manifests(
 
     wanted = Settings(**settings)
 
-    def results(limits: Limits) -> list[Result]:
+    def explore_events(limits: Limits) -> list[Result]:
         from kubeproof.conformance.systems.kubernetes.invariants import invariants_in_options
 
         invariants, accepted = expectations(Path())
@@ -110,7 +115,7 @@ def manifests(
                 wanted, limits, invariants, accepted, out=out, executor=executor, progress=show, suggest=not no_suggestions
             )
 
-    return report.work(event_jobs(wanted.subject, results, None if report.as_json else click.echo, verbose=verbose))
+    return report.work(event_jobs(wanted.subject, explore_events, None if report.as_json else click.echo, verbose=verbose))
 
 
 def event_jobs(
@@ -121,9 +126,9 @@ def event_jobs(
     verbose: bool = False,
     is_alone: bool = True,
 ) -> Iterator[Job]:
-    """A job for each event.
+    """Yield a job for each event.
 
-    After the last job, `close` is called with each line that is about all events. Unless the subject `is_alone`, results name it.
+    After the last job, `close` is called with each line that is about all events. Unless the input `is_alone`, results name it.
     """
     from kubeproof.conformance.report.manifests import closing_lines, manifests_lines
 
@@ -133,10 +138,10 @@ def event_jobs(
         found.extend(results(limits))
         return found
 
-    def lines(each: Result) -> list[str]:
-        return manifests_lines(each, verbose, is_named=not is_alone or each.subject != subject)
+    def format_event(result: Result) -> list[str]:
+        return manifests_lines(result, verbose, is_named=not is_alone or result.subject != subject)
 
-    yield from split_job("manifests", subject, collect, lines)
+    yield from split_job("manifests", subject, collect, format_event)
     if found and close is not None:
         for line in closing_lines(found):
             close(printable(line))

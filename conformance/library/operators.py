@@ -1,4 +1,8 @@
-"""`kubeproof.operator`."""
+"""`kubeproof.operator`: the command `kubeproof operator` as a Python function, for an operator's own test suite.
+
+It converts its arguments to the options of a campaign, which runs the operator once for each injected fault, and returns the
+result as an outcome. The campaign itself is in operators/.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""`kubeproof.serve`: a cluster in this process, for tests."""
+"""`kubeproof.serve`: runs the reference cluster in a thread of this process, for tests that need a Kubernetes API.
+
+The test's code connects with a real client. All requests are recorded, and after the block that trace is checked, so a test
+also fails if it has broken a rule of Kubernetes. The fixture `kubeproof_cluster` is built on this; the server is in serve/.
+"""
 
 from __future__ import annotations
 
@@ -67,6 +71,7 @@ def serve(
         with running(options, complete) as cluster:
             yield cluster
         checked = check(cluster.run)
+        # The trace at `out` conceals confidential values, which can leave its check undecided.
         if checked.verdict is Verdict.UNKNOWN and cluster.run != complete:
             checked = check(complete)
         checked.require()

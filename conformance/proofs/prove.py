@@ -1,4 +1,12 @@
-"""The entry point of `kubeproof prove`. A property holds if every obligation that its proof depends on is proven."""
+"""The entry point of `kubeproof prove`: proves the properties of specifications for any number of nodes and objects.
+
+An inductive proof consists of obligations for the SMT solver, such as "this action preserves this invariant". Properties share
+many of them, so all are collected first, solved once each on workers (work.py), and then combined: a property holds if every
+obligation that it depends on is proven.
+
+"Controls" check that a specification is not vacuous, and get results of their own. "Hints" record which hypotheses an earlier
+proof has used, and only make the solver faster.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +54,9 @@ def prove_loaded(specs: Mapping[str, Specification], wanted: str | None, how: Ho
         )
         return
     # controls first: they take long, and a long task at the end would leave the other processes idle
-    tasks: list[Task | Control] = [control for spec in specs.values() if wanted is None for control in controls(spec)]
+    tasks: list[Task | Control] = []
+    if wanted is None:
+        tasks += [control for spec in specs.values() for control in controls(spec)]
     tasks += dict.fromkeys(task for name, spec in specs.items() for target in targets[name] for task in _list_tasks(spec, target))
     parts = {part.spec.name: part.spec for spec in specs.values() for theorem in spec.theorems.values() for part in theorem.parts}
     if not how.update_hints:
@@ -61,7 +71,9 @@ def prove_loaded(specs: Mapping[str, Specification], wanted: str | None, how: Ho
 def promised(spec: Specification, wanted: str | None) -> list[Property | Theorem]:
     """Return the property `wanted`, or else those with a source. The others are auxiliary invariants."""
     declared: list[Property | Theorem] = [*spec.properties.values(), *spec.theorems.values()]
-    return [each for each in declared if (each.source if wanted is None else each.name == wanted)]
+    if wanted is None:
+        return [target for target in declared if target.source]
+    return [target for target in declared if target.name == wanted]
 
 
 def save_hints(spec: Specification, done: Iterable[Outcome]) -> None:
@@ -70,7 +82,9 @@ def save_hints(spec: Specification, done: Iterable[Outcome]) -> None:
     proofs = dict(old.proofs)
     for outcome in done:
         proofs.pop(outcome.task.obligation, None)
-        if outcome.used is not None and outcome.used != (f"invariant {outcome.task.obligation.partition(': ')[2]}",):
+        invariant = outcome.task.obligation.partition(": ")[2]
+        is_inductive_alone = outcome.used == (f"invariant {invariant}",)
+        if outcome.used is not None and not is_inductive_alone:
             proofs[outcome.task.obligation] = (outcome.fingerprint, outcome.used)
     known = set(all_names(spec))
     hints.save(spec.name, Hints({name: proof for name, proof in proofs.items() if name in known}, old.breaks))
@@ -104,21 +118,20 @@ def _results(
 
 def _proof(spec: Specification, target: Property | Theorem, outcomes: Sequence[Outcome | None], missing: str) -> Result:
     """Return the result for a property. One refuted obligation decides it; a missing outcome makes it unknown, for `missing`."""
-    proved = [each for each in outcomes if each is not None and each.status is Status.PROVED]
-    refuted = next((each for each in outcomes if each is not None and each.status is Status.REFUTED), None)
-    open_ = next((each for each in outcomes if each is not None and each.status is Status.UNKNOWN), None)
-    second = [each for each in proved if each.second is not None]
-    doubted = next((each for each in second if each.second is not Status.PROVED), None)
-    seconds = sum(each.seconds for each in outcomes if each is not None)
+    finished = [outcome for outcome in outcomes if outcome is not None]
+    proved = [outcome for outcome in finished if outcome.status is Status.PROVED]
+    refuted = next((outcome for outcome in finished if outcome.status is Status.REFUTED), None)
+    undecided = next((outcome for outcome in finished if outcome.status is Status.UNKNOWN), None)
+    double_checked = [each for each in proved if each.second is not None]
+    doubted = next((each for each in double_checked if each.second is not Status.PROVED), None)
+    seconds = sum(outcome.seconds for outcome in finished)
     details = figures_of(spec.name, len(outcomes), len(proved))
     _describe_target(details, spec, target)
-    details.outside_epr = [
-        f"{each.task.obligation}: {' '.join(each.cycle)}" for each in outcomes if each is not None and each.cycle
-    ]
-    if second:
-        details.confirmed = sum(each.second is Status.PROVED for each in second)
+    details.outside_epr = [f"{outcome.task.obligation}: {' '.join(outcome.cycle)}" for outcome in finished if outcome.cycle]
+    if double_checked:
+        details.confirmed = sum(each.second is Status.PROVED for each in double_checked)
     subject = f"{spec.name} {target.name}"
-    worst = refuted or open_ or doubted
+    worst = refuted or undecided or doubted
     if worst is not None:
         verdict = _VERDICT[worst.status if worst is not doubted else worst.second or Status.UNKNOWN]
         if isinstance(target, Theorem):
@@ -152,7 +165,12 @@ def _describe_target(details: ProofDetails, spec: Specification, target: Propert
 def _control(spec: Specification, checked: Checked) -> Result:
     name = checked.control.name
     sentence = CONTROLS[name] if name in CONTROLS else spec.witnesses[name].sentence
-    verdict = Verdict.HOLDS if checked.wrong is None else Verdict.UNKNOWN if checked.unknown else Verdict.VIOLATED
+    if checked.wrong is None:
+        verdict = Verdict.HOLDS
+    elif checked.unknown:
+        verdict = Verdict.UNKNOWN
+    else:
+        verdict = Verdict.VIOLATED
     details = figures_of(spec.name, 1, 1 if checked.wrong is None else 0)
     details.sentence = sentence
     broken = name if verdict is Verdict.VIOLATED else None

@@ -1,4 +1,8 @@
-"""cvc5 as a second solver, which shares only the translation with Z3."""
+"""Checks proof obligations again with cvc5, for `kubeproof prove --second-opinion`.
+
+A proof is only as sound as its solver. cvc5 gets each obligation as SMT-LIB text, so it shares nothing with Z3 but our
+translation of the formulas. It is an optional dependency, and imported only when it is used.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +15,7 @@ HOW_TO_GET_IT = f"the second opinion needs cvc5: {how_to_get('second-opinion')}"
 
 
 def solver_name() -> str:
-    """The name and version of cvc5. Raises InvalidInput if it is not installed."""
+    """Return the name and version of cvc5. Raises InvalidInput if it is not installed."""
     if find_spec("cvc5") is None:
         raise InvalidInput("--second-opinion", None, HOW_TO_GET_IT)
     import cvc5
@@ -20,7 +24,7 @@ def solver_name() -> str:
 
 
 def satisfiable(script: str, limit_s: float) -> bool | None:
-    """Whether the SMT-LIB script is satisfiable; None if undecided within the limit. Raises an exception for other text."""
+    """Return whether an SMT-LIB script is satisfiable, or None if that is undecided within the limit. Other text raises."""
     import cvc5
 
     manager = cvc5.TermManager()

@@ -1,4 +1,9 @@
-"""Writes the TLA+ files of a specification that ships, or of one in a user's file."""
+"""Exports a specification to TLA+, for `kubeproof spec --tla`.
+
+It writes a module and a configuration with a small instance, so that the specification can be read in a familiar language and
+model-checked independently with TLC. The translation is in models/logic/tla; this module loads the specification, whether
+shipped or a user's, and writes the files.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Runs the obligations of a proof and its controls on workers."""
+"""Distributes the solver's work for `kubeproof prove` over worker processes, and resumes it after an interruption.
+
+There are two kinds of independent task. An obligation is one query of a proof. A control checks that the proof is not vacuous,
+since a specification in which nothing can happen satisfies every invariant: each action must be possible, the assumptions of
+liveness must be satisfiable, and each declared example run (a witness) must exist. prove.py turns the outcomes into results.
+"""
 
 from __future__ import annotations
 
@@ -102,13 +107,13 @@ def over(
     def work(task: Task | Control) -> Outcome | Checked:
         return prover(task) if isinstance(task, Task) else _check(specs[task.spec], task)
 
-    def task_of(each: Outcome | Checked) -> Task | Control:
-        return each.task if isinstance(each, Outcome) else each.control
+    def task_of(outcome: Outcome | Checked) -> Task | Control:
+        return outcome.task if isinstance(outcome, Outcome) else outcome.control
 
     done: list[Outcome | Checked] = []
     try:
-        for each in finished(work, tasks, task_of, Outcome | Checked, how, limits):
-            done.append(each)
+        for outcome in finished(work, tasks, task_of, Outcome | Checked, how, limits):
+            done.append(outcome)
             how.progress(len(done), len(tasks))
     except (LimitReached, WorkerLost) as reason:
         return done, str(reason)
@@ -122,8 +127,8 @@ def finished(
     if not how.resumes:
         yield from how.executor.over(work, tasks, limits.check)
         return
-    what = program_digest(("models",)), SOLVER, tasks, how.update_hints, how.opinion is not None
-    unfinished: Unfinished[R] = Unfinished(what, type_)
+    cache_key = program_digest(("models",)), SOLVER, tasks, how.update_hints, how.opinion is not None
+    unfinished: Unfinished[R] = Unfinished(cache_key, type_)
     known = {task: unfinished.get(str(task)) for task in tasks}
     yield from (result for result in known.values() if result is not None)
     for result in how.executor.over(work, [task for task in tasks if known[task] is None], limits.check):
@@ -161,6 +166,7 @@ def _check(spec: Specification, control: Control) -> Checked:
 
 
 def _wrong(spec: Specification, control: Control) -> str | None:
+    """Return why a control fails, or None if it passes. Raises TimeoutError."""
     if control.name == EVERY_ACTION:
         empty = list(empty_parts(spec, WITNESS_S))
         return f"cannot happen where all invariants hold: {', '.join(empty)}" if empty else None

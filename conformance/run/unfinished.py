@@ -1,7 +1,8 @@
-"""What a long command has finished, so that the next run goes on after a kill, a crash or a time limit.
+"""Saves the finished parts of `kubeproof verify` and `prove`, so that they resume after a kill, a crash or a time limit.
 
-Each finished part is a line of a file in the user's cache folder. A line that was half written when the program was killed is
-ignored. The file is deleted when everything is finished, so that a run that begins anew does everything anew.
+Each finished part is appended as a line to a journal in the user's cache folder. A line that was half written when the process
+was killed is ignored. The journal is named by a digest of kubeproof's source and of the task, so a changed program never reuses
+it. It is deleted when the command finishes, so this is no cache: the next run checks everything again.
 """
 
 from __future__ import annotations
@@ -23,13 +24,13 @@ from kubeproof.conformance.run.verdict import Details, Result, Verdict
 PACKAGE = Path(__file__).parents[2]
 PARTS = ("models", "impl", "conformance", "traces")
 FILES_MAX = 16
-"""Older files are deleted: nobody has gone on with what they are about."""
+"""Only this many journals are kept. Older ones belong to commands that were never resumed."""
 
 T = TypeVar("T")
 
 
 def program_digest(folders: tuple[str, ...] = PARTS) -> str:
-    """A digest of the program's files, since another version may have other results."""
+    """Return a digest of kubeproof's files, since another version may have other results."""
     digest = sha256()
     for folder in folders:
         for path in sorted(path for path in (PACKAGE / folder).rglob("*") if path.is_file() and "__pycache__" not in path.parts):
@@ -39,7 +40,9 @@ def program_digest(folders: tuple[str, ...] = PARTS) -> str:
 
 
 class Unfinished(Generic[T]):
-    """The finished parts of one command, by name. `what` is everything that they depend on; `type_` is that of a part."""
+    """The journal of one command: its finished parts by name. `what` is all that they depend on, and `type_` the type of a
+    part.
+    """
 
     def __init__(self, what: object, type_: Any) -> None:
         self._path = cache_folder("unfinished") / sha256(repr(what).encode()).hexdigest()
@@ -52,7 +55,7 @@ class Unfinished(Generic[T]):
                     self._parts[name] = part
 
     def get(self, name: str) -> T | None:
-        """The part of this name, if an earlier run has finished it."""
+        """Return the part of this name, if an earlier run has finished it."""
         return self._parts.get(name)
 
     def add(self, name: str, part: T) -> None:
@@ -77,18 +80,20 @@ _StoredResult = tuple[Result, dict[str, object]]
 
 
 class UnfinishedResults:
-    """The results of a command that judges many subjects. Only those that hold are kept: evidence is found again."""
+    """The journal of a command with many results. Only those that hold are kept, so the evidence of a failure is always fresh."""
 
     def __init__(self, command: str) -> None:
         self._kept: Unfinished[_StoredResult] = Unfinished((command, program_digest()), _StoredResult)
         self._has_unknown = False
 
     def left(self, names: Iterable[str]) -> list[str]:
-        """Those of the names that have no result yet."""
+        """Return the names that have no result yet."""
         return [name for name in names if self._kept.get(name) is None]
 
     def judged(self, name: str, judge: Callable[[], Result]) -> Result:
-        """The result of an interrupted run, or a new one. `name` has everything that it depends on besides the program."""
+        """Return the result of an interrupted run, or a new one. `name` must identify all that it depends on besides the
+        program.
+        """
         if kept := self._kept.get(name):
             result, fields = kept
             return replace(result, details=read_details(result.kind, fields))
@@ -99,18 +104,19 @@ class UnfinishedResults:
         return result
 
     def end(self) -> None:
-        """Forget the results, unless a limit was reached: then the next run goes on."""
+        """Forget the results, unless a limit was reached: then the next run resumes."""
         if not self._has_unknown:
             self._kept.forget()
 
 
 def stamp_of(path: Path) -> str | None:
-    """A digest of a file, or of all files in a folder; None if it is neither. Times would differ in each checkout of a CI job."""
+    """Return a digest of a file or a folder, or None if it is neither. Modification times would differ in each checkout of CI."""
     if not path.is_dir() and not path.is_file():
         return None
     digest = sha256()
     try:
-        for each in filter(Path.is_file, sorted(path.rglob("*")) if path.is_dir() else [path]):
+        candidates = sorted(path.rglob("*")) if path.is_dir() else [path]
+        for each in filter(Path.is_file, candidates):
             with each.open("rb") as file:
                 digest.update(os.fsencode(each) + b"\0" + file_digest(file, "sha256").digest())
     except OSError:

@@ -1,4 +1,9 @@
-"""Every engine returns a Result with one of four verdicts, from which the text, the JSON and the exit code follow."""
+"""Defines the Result that every engine returns, and its four verdicts.
+
+A proof, a search, a trace check and a test campaign all end in a Result, so the terminal text, `--json`, the files for CI and
+the exit code are each implemented once. What is special to a kind of result is in its Details. InvalidInput is how code at any
+depth reports bad input, which becomes the verdict `invalid`.
+"""
 
 from __future__ import annotations
 
@@ -138,7 +143,7 @@ LONGEST_TEXT = 500
 
 def steps_text(count: int) -> str:
     """Return the length of a path in words: "1 step", "2 steps"."""
-    return f"{count} step{'s' * (count != 1)}"
+    return "1 step" if count == 1 else f"{count} steps"
 
 
 def shortened(text: str) -> str:
