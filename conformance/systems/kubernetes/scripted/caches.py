@@ -1,4 +1,8 @@
-"""What the controllers of Deployments and ReplicaSets have cached and queued at a step, for refinement mappings."""
+"""Takes snapshots of the controller manager's informer cache and of the Deployment work queue during a script.
+
+The specifications of rollouts describe what a controller has cached and whether its key is queued, which writes do not show. So
+execution.py attaches a snapshot to each step, and the mappings in refinement/scripted/ read it.
+"""
 
 from __future__ import annotations
 
@@ -26,9 +30,9 @@ class Cached(NamedTuple):
 
 
 def is_current(cached: Iterable[Object], latest: Mapping[str, Write]) -> bool:
-    """Return whether a cache has the objects that the latest writes of their kind have left. These are given by UID."""
-    stored = {its_uid: write.new["metadata"]["resourceVersion"] for its_uid, write in latest.items() if write.new}
-    return stored == {uid(each): each["metadata"]["resourceVersion"] for each in cached}
+    """Whether a cache is up to date with the `latest` write of each object of its kind, given by UID."""
+    stored = {object_uid: write.new["metadata"]["resourceVersion"] for object_uid, write in latest.items() if write.new}
+    return stored == {uid(value): value["metadata"]["resourceVersion"] for value in cached}
 
 
 def read_cached(process: Running | None, history: History) -> Cached | None:

@@ -1,6 +1,11 @@
-"""Executes a script with the given faults, checks its rules, and notes where a further fault could have happened.
+"""Runs a script once, deterministically and with a given list of faults, and checks its rules after each step.
 
-Without a fault, each action of the user comes when all processes have nothing to do, and all events arrive at once.
+Without faults, each action of the user comes when all processes are idle, and all watch events arrive immediately. On its way
+the execution passes numbered fault points: a request may fail, its sender may crash, the user's next action may race with it,
+and a watch may lag or break.
+
+The given faults are injected at their points. Each point after the last of them is recorded in `offers`, from which model.py
+starts further executions with one more fault.
 """
 
 from __future__ import annotations
@@ -49,8 +54,12 @@ from kubeproof.impl.node import Machine
 
 START = 1_767_225_600.0
 """2026-01-01T00:00:00Z"""
-RACE, CRASH, ERROR = "race", "crash", "error"
-"""The faults of requests: the user's next action comes first, the sender crashes afterwards, or it fails without an effect."""
+RACE = "race"
+"""The fault by which the user's next action comes just before a request takes effect."""
+CRASH = "crash"
+"""The fault by which a process crashes just after its write."""
+ERROR = "error"
+"""The fault by which a request fails without an effect."""
 CAUGHT_UP = "catch up"
 """The step after which all caches have the present state."""
 QUIESCENT = "processes_become_idle"
@@ -111,7 +120,7 @@ class _Cloud(Cloud):
         super().__init__()
         self._call = call
         self.resync: Resync | None = None
-        """The one that gets the calls in place of the execution."""
+        """While a resync is tried out, it gets the calls in place of the execution."""
 
     def answer(self, call: Read | CloudChange, now: float) -> Any:
         if self.resync:
@@ -146,7 +155,7 @@ class Execution(Processes):
         self._starts = starts(script, self.history)
         self._connections: dict[str, list[Connection]] = {}
         self._faulty: dict[Connection, tuple[int, str]] = {}
-        """Each faulty watch recovers when so many actions are left. The text names it."""
+        """For each faulty watch, the number of remaining actions at which it recovers, and its name."""
         self._delivered: set[Connection] = set()
         """The watches that have had their chance of a fault during the present action."""
         self._delay = Delay(())
@@ -180,7 +189,7 @@ class Execution(Processes):
             self._delivered.clear()
             self._act(self._actions.popleft())
             self._work()
-            self._recover([each for each, (left, _) in self._faulty.items() if left >= len(self._actions)])
+            self._recover([watch for watch, (left, _) in self._faulty.items() if left >= len(self._actions)])
             self._check_resync()
 
     def _act(self, action: Action) -> None:
@@ -202,11 +211,13 @@ class Execution(Processes):
                 self._decide(action)
             case Delay():
                 self._delay = action
-                self._recover([each for each in self._faulty if each.kind not in action.kinds])
+                self._recover([watch for watch in self._faulty if watch.kind not in action.kinds])
             case Fail():
                 self._failing = action
             case Converge():
-                self._delay, self._failing, self._is_converging = Delay(()), Fail(), True
+                self._delay = Delay(())
+                self._failing = Fail()
+                self._is_converging = True
                 self._recover([*self._faulty])
                 self._pass(action.seconds)
                 self._note(CONVERGED, "the cluster has converged", CONVERGED)
@@ -276,7 +287,7 @@ class Execution(Processes):
         self.converge(lambda: self._advance(end))
 
     def _advance(self, end: float) -> bool:
-        """Move the clock to the next timer before a time. Returns whether there is one."""
+        """Move the clock to the next timer before `end`. Return whether there is one."""
         time = self.next_time()
         if time <= self.history.now:
             raise Unrest("a timer is due, but no process has work")
@@ -304,7 +315,9 @@ class Execution(Processes):
         subject = _subject(request)
         writes = self.history.count
         if not self._is_reading:
-            self.history.read, self._is_reading = writes, request.method == "GET"
+            # Rules accept the states since a process's first GET in this turn, or else only the one before this request.
+            self.history.read = writes
+            self._is_reading = request.method == "GET"
         failure = f"{request.method} {request.path} of {process} fails with status 500"
         if Fail(request.method, subject) == self._failing:
             self._note(ERROR, failure, cause=request, process=process)
@@ -339,19 +352,20 @@ class Execution(Processes):
         self._connections[process].append(Connection(response.body, kind, choose))
         return response._replace(body=self._connections[process][-1])
 
-    def _call_cloud(self, call: Read | CloudChange, answer: Callable[[], Any]) -> Any:
+    def _call_cloud(self, call: Read | CloudChange, perform: Callable[[], Any]) -> Any:
         process = "cloud-controller-manager"
         self._may_race(process, CLOUD, f"{process} calls {call}")
         if self._choose(process, CLOUD, {ERROR: f"the cloud refuses {call}"}, call):
             return Refusal("the cloud is unavailable")
         before = self.history.cloud.state.resources
-        result = answer()
+        result = perform()
         if self.history.cloud.state.resources != before:
             self._note("call", f"{process} calls {call}", CLOUD, call)
             self._may_crash(process, CLOUD)
         return result
 
     def _before_access(self, request: Request) -> None:
+        """Let the user act just before the API server accesses its store, as an Interrupt or a race demands."""
         if self._rivals:
             (rival, *later) = self._rivals
             self._rivals = []
@@ -379,8 +393,9 @@ class Execution(Processes):
             raise _Crashed
 
     def _choose(self, process: str, subject: str, faults: dict[str, str], cause: object = None) -> str:
-        """Pass a point at which these faults are possible, each with its sentence. Returns the one that happens, or ""."""
+        """Pass a point at which these faults are possible, each given with its sentence. Return the one to inject, or ""."""
         script = self._script
+        # A kubelet gets faults only if it is the component under test.
         is_supporting = process.startswith(KUBELET) and any((script.controllers, script.scheduler, script.cloud_controllers))
         possible = [name for name in faults if name in self._kinds]
         if not possible or is_supporting or self._is_converging or (script.disturbed and subject not in script.disturbed):
@@ -440,5 +455,6 @@ def _subject(request: Request) -> str:
 def _copy(machine: Machine) -> Machine:
     """Return a machine with the same containers, which are immutable."""
     other = copy(machine)
-    other.pods, other.admitted = dict(machine.pods), dict(machine.admitted)
+    other.pods = dict(machine.pods)
+    other.admitted = dict(machine.admitted)
     return other

@@ -1,4 +1,10 @@
-"""The executions of a script as a state space. A state is a position in the execution with some faults."""
+"""Presents the executions of a script as a state space, so that the general explorer can search them.
+
+Running components cannot be copied, but executions are deterministic. So a state is just a `Position`: a list of faults, and a
+number of steps into the execution with these faults. Its successors are the next step, and each fault that could be injected
+there. Each execution (execution.py) is run once, and cached. `model` is the entry point for `kubeproof explore`, and turns the
+script's rules into properties.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +49,7 @@ class Executions:
         return Execution(self.script)
 
     def steps(self, faults: tuple[Fault, ...]) -> list[Step]:
-        """Return the steps of the execution with these faults."""
+        """Return the steps of the execution with these faults, which is run at the first call."""
         if faults not in self._done:
             with without_collector():
                 execution = Execution(self.script, self.setup, self._kinds, faults)
@@ -56,9 +62,12 @@ class Executions:
 
     def events(self, _component: int, state: Any) -> Iterator[Event]:
         """Yield the next step of the execution, and the faults that may come in its place."""
-        for step in self.steps(state.faults)[state.steps :][:1]:
-            yield Event(step.name)
-        yield from (Event(fault.name, fault) for fault in self._done[state.faults][1].get(state.steps, ()))
+        steps = self.steps(state.faults)
+        if state.steps < len(steps):
+            yield Event(steps[state.steps].name)
+        _, offers = self._done[state.faults]
+        for fault in offers.get(state.steps, ()):
+            yield Event(fault.name, fault)
 
     def step(self, _component: int, state: Any, event: Event) -> system.Step:
         """Take the next step, or a fault."""
@@ -80,8 +89,8 @@ class Executions:
     def narrate(self, path: Sequence[tuple[Any, Action]]) -> list[Narrated]:
         """Word each step of a path. The actor of a write is its sender."""
         positions: list[Any] = [action.taken[0].step.state for _, action in path]
-        steps = [self.steps(each.faults)[each.steps - 1] for each in positions]
-        return [Narrated("cluster" if isinstance(each.what, str) else each.what.actor, each.sentence) for each in steps]
+        steps = [self.steps(position.faults)[position.steps - 1] for position in positions]
+        return [Narrated("cluster" if isinstance(step.what, str) else step.what.actor, step.sentence) for step in steps]
 
 
 def model(

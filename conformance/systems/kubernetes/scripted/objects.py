@@ -1,4 +1,9 @@
-"""The objects that scripts create, and requests that many of them send."""
+"""Shorthands with which the scripts in scripts/ create and change common objects: nodes, pods, workloads and volumes.
+
+They fill in minimal valid defaults, so that a script states only what matters to it, as in `node("a"), pod("web"), bind("web",
+"a")`. Most return a `Send` action (script.py), and the others a fragment of a manifest. Like the constructors of a small
+language, many are named after what they build.
+"""
 
 from __future__ import annotations
 
@@ -111,12 +116,12 @@ def remove(name: Name) -> Send:
 
 
 def nth_pod(number: int) -> Callable[[Objects], str]:
-    """Return the name of a pod, by its place among all in the order of their creation."""
+    """Return a function that finds the name of the pod at a position, in the order of creation, when a request is sent."""
     return lambda objects: next(map(fields.name, objects.all("pods")[number:]), "absent")
 
 
 def metadata_of(resource: Resource, name: str, field: str) -> Callable[[Objects], str]:
-    """Return a field of the metadata that an object has when a request is sent."""
+    """Return a function that reads a metadata field of an object, such as its UID, when a request is sent."""
     return lambda objects: fields.at(objects.get(resource.plural, name), "metadata", field) or "0"
 
 

@@ -1,4 +1,8 @@
-"""Starts the processes of a script."""
+"""Builds the components of impl/ that a script asks for: controller managers, the scheduler and kubelets.
+
+It returns a start function for each instead of a running process, because execution.py starts a component afresh after each
+injected crash.
+"""
 
 from __future__ import annotations
 
@@ -21,19 +25,20 @@ KUBELET = "kubelet/"
 
 def starts(script: Script, history: History) -> dict[str, Start]:
     """Return the function that starts each process, by the name of the process."""
-    found: dict[str, Start] = {}
+    starters: dict[str, Start] = {}
     if script.controllers:
-        found[MANAGER] = partial(ControllerManager, script.controllers, release=script.release)
+        starters[MANAGER] = partial(ControllerManager, script.controllers, release=script.release)
     if script.cloud_controllers:
-        found[USER_AGENT] = partial(
+        starters[USER_AGENT] = partial(
             ControllerManager, script.cloud_controllers(history.cloud), user_agent=USER_AGENT, release=script.release
         )
     if script.scheduler:
-        found[SCHEDULER] = partial(SchedulerProcess, min, configuration=script.scheduler.with_release(script.release))
+        starters[SCHEDULER] = partial(SchedulerProcess, min, configuration=script.scheduler.with_release(script.release))
     for node, machine in history.machines.items():
-        found[KUBELET + node] = partial(Kubelet if script.has_heartbeats else _without_heartbeats, machine)
-    return found
+        starters[KUBELET + node] = partial(Kubelet if script.has_heartbeats else _without_heartbeats, machine)
+    return starters
 
 
 def _without_heartbeats(machine: Machine, handle: Handle, notify: Callable[[], None]) -> Running:
+    """Start only the part of a kubelet that runs pods."""
     return ControllerManager((pods_controller(machine, NO_BUGS),), handle, notify, KUBELET + machine.name)

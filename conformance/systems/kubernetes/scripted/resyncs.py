@@ -1,7 +1,11 @@
-"""Finds what a resync would change, without an effect on the execution.
+"""Detects lost wake-ups by a dry run of a resync: reconciles every object again, and reports what that would change.
 
-A key is reconciled with its controller's cache and memory. Writes go to a copy of the store. The keys are derived from the
-objects here, not by the controller's watches, since these are what is checked.
+When all processes of a script are idle, another reconcile should change nothing, now or before the key's next timer. If it
+would, the controller has missed an event or dropped a requeue. execution.py passes such changes to the rule in
+rules/resyncs.py.
+
+Each key is reconciled with its controller's real cache and memory, but writes go to copies of the store and the cloud. The keys
+are derived from the objects here, not by the controller's event handlers, since those are what is being checked.
 """
 
 from __future__ import annotations
@@ -90,7 +94,7 @@ KEYS: Mapping[str, Callable[[Controller, View], Iterable[Hashable]]] = {
     "persistent-volume-binder": _volumes_and_claims,
     "tokens-controller": _tokens,
 }
-"""The keys of the controllers that have others than their periodic pass, or the objects of their first watch."""
+"""How to list the work queue keys of a controller, unless they are its periodic pass or the objects of its first watch."""
 
 
 def _find_keys(controller: Controller, view: View, machine: Machine | None) -> Iterable[Hashable]:
@@ -155,9 +159,14 @@ class Resync:
         return response
 
     def _reconcile_again(self, task: _Task, timer_s: float | None) -> list[Overdue]:
-        """Reconcile a key at the last moment before its timer. If that has an effect, that of a pass right now comes first."""
-        later = self._try(task, HORIZON_S, PASSES) if timer_s is None else self._try(task, timer_s - SLACK_S, 1)
-        return self._try(task, 0, 1) + later if later else []
+        """Reconcile a key just before its timer. If that changes something, also try it now, and report that change first."""
+        if timer_s is None:
+            later = self._try(task, HORIZON_S, PASSES)
+        else:
+            later = self._try(task, timer_s - SLACK_S, 1)
+        if not later:
+            return []
+        return self._try(task, 0, 1) + later
 
     def _try(self, task: _Task, after_s: float, passes: int) -> list[Overdue]:
         """Return the first change of some passes, if there is one, and undo all. The first pass starts after some seconds."""
@@ -182,7 +191,8 @@ class Resync:
             yield
             return
         before = dict(vars(machine))
-        machine.pods, machine.admitted = dict(machine.pods), dict(machine.admitted)
+        machine.pods = dict(machine.pods)
+        machine.admitted = dict(machine.admitted)
         yield
         self._changes += [f"cleans up Pod {pod.name}" for pod in before["pods"].values() if pod.uid not in machine.pods]
         vars(machine).update(before)

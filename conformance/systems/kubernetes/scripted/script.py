@@ -1,4 +1,12 @@
-"""A script: the processes of a cluster, what its users do one after the other, and the rules that must hold meanwhile."""
+"""The small language in which scripts, the test cases for impl/'s components, are written.
+
+A `Script` names the components to run, a setup, a list of actions, and the rules (kubernetes/rules/) that must hold throughout.
+An action is a user's request (`create`, `patch`, `delete`), passing time (`Wait`, `Converge`), or a deliberate fault (`Delay`,
+`Fail`). For example, `[scale(...), racing(delete(...)), Converge()]` scales a workload, lets a deletion race with the
+controller's reaction, and then checks the final state.
+
+Scripts are only data. execution.py runs them, and injects further faults.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +54,10 @@ class Send(Action):
 
 @dataclass(frozen=True, slots=True)
 class Interrupt(Action):
-    """A request, and the rivals that come after so many of its accesses to the store, unless that access is its last."""
+    """A request that others interrupt inside the API server.
+
+    `rivals[n]` is sent after n of the request's accesses to the store, unless the request is complete by then.
+    """
 
     request: Send
     rivals: Mapping[int, Send]
@@ -84,7 +95,7 @@ class Delay(Action):
 
 @dataclass(frozen=True, slots=True)
 class Fail(Action):
-    """The requests of processes with a method about a kind or a subresource fail, and no others, until the cluster converges."""
+    """Requests of components with this method, about this kind or subresource, fail until the next Fail or Converge."""
 
     method: str = ""
     subject: str = ""
@@ -92,15 +103,16 @@ class Fail(Action):
 
 @dataclass(frozen=True, slots=True)
 class Decide(Action):
-    """An action that depends on what has happened. Unless the script delays them, all caches have its writes at once."""
+    """An action that is chosen from the history so far. Unless the script delays them, all caches get its writes immediately."""
 
     choose: Callable[[History], Action]
 
 
 class Script(NamedTuple):
-    """A cluster and its use. Processes are served in the order of these fields, each until it has nothing to do.
+    """A test case: a cluster, what its user does, and the rules to check.
 
-    The `setup` runs once, without faults and rules. Then all processes start anew, and the `actions` follow.
+    The `setup` runs once, without faults and rules. Then all processes start anew, and the `actions` follow. Processes take
+    turns in the order of these fields, each until it has nothing to do.
     """
 
     rules: Sequence[Rule]
@@ -136,8 +148,8 @@ def send(method: str, resource: Resource, name: Name, body: Any = None, subresou
     """Return a request about an object. Functions within the body are replaced by their values for the stored objects."""
 
     def request(objects: Objects) -> Request:
-        namespace, _, own = (name if isinstance(name, str) else name(objects)).rpartition("/")
-        path = resource.path("" if resource.plural in CLUSTER_WIDE else namespace or DEFAULT, own)
+        namespace, _, object_name = (name if isinstance(name, str) else name(objects)).rpartition("/")
+        path = resource.path("" if resource.plural in CLUSTER_WIDE else namespace or DEFAULT, object_name)
         text = "" if body is None else json.dumps(body, default=lambda function: function(objects))
         headers = {"content-type": content_type or "application/json", "user-agent": "user"}
         return Request.to(method, path + subresource, headers, text.encode())
@@ -147,8 +159,8 @@ def send(method: str, resource: Resource, name: Name, body: Any = None, subresou
 
 def create(resource: Resource, name: str, **fields: Any) -> Send:
     """Return the creation of an object."""
-    namespace, _, own = name.rpartition("/")
-    return send("POST", resource, f"{namespace}/", fields | {"metadata": {"name": own} | fields.get("metadata", {})})
+    namespace, _, object_name = name.rpartition("/")
+    return send("POST", resource, f"{namespace}/", fields | {"metadata": {"name": object_name} | fields.get("metadata", {})})
 
 
 def patch(resource: Resource, name: Name, **fields: Any) -> Send:

@@ -1,4 +1,9 @@
-"""The API server of an execution."""
+"""The reference API server, instrumented for the execution of a script.
+
+It starts from a copy of the setup's store, so that the setup runs only once for all executions. It adds each write to the
+history that rules read, and lets execution.py interleave other requests between a request's read and its compare-and-swap. It
+also calls the script's stand-ins for webhooks, and can let its watch cache lag.
+"""
 
 from __future__ import annotations
 
@@ -63,12 +68,12 @@ class Api(ReportingServer):
         return super().handle(request, Webhooks.CALLED if self._webhooks else webhooks)
 
     def copy(self, now: float, report: Callable[[Write], None]) -> ReportingServer:
-        """Return a server with the same objects and a clock that stands, whose writes are no part of the history."""
+        """Return a server with the same objects and a stopped clock, whose writes are no part of the history."""
         options = {"store": _copy_store(self), "bugs": NO_BUGS, "access": self._access, "bootstraps": False}
         return ReportingServer(lambda: timestamp(now), Random(self.revision), report, settings=self._settings, **options)
 
     def before_access(self, request: Any) -> Any:
-        """Return the results of webhooks, which an operation requests as it does the responses of the store."""
+        """Respond to a request's webhook calls, or let others interleave before its access to the store."""
         if self._webhooks and isinstance(request, Calls):
             return [*map(self._webhooks, request)]
         if self.request.method != "GET":
@@ -84,7 +89,7 @@ class Api(ReportingServer):
             super().update_caches(events)
 
     def _add(self, write: Write) -> None:
-        """Scripts name their custom kinds by the plural alone."""
+        """Add a write to the history. A custom kind loses its group, since scripts name it by the plural alone."""
         old = _without_managed_fields(write.old)
         new = _without_managed_fields(write.new)
         write = write._replace(kind=write.kind.partition(".")[0], old=old, new=new, time=self._history.now)
@@ -97,7 +102,7 @@ def _copy_store(api: Api | None) -> Server:
 
 
 def _without_managed_fields(value: Object | None) -> Object | None:
-    """Scripts send objects of the history back, and must not claim their fields for others."""
+    """Return an object without managedFields. Scripts send such objects back, and must not claim their fields for others."""
     if value is None:
         return None
     return value | {"metadata": {name: field for name, field in value["metadata"].items() if name != "managedFields"}}

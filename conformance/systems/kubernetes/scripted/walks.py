@@ -1,4 +1,10 @@
-"""Walks: actions that are drawn with a seed, so that the rules meet combinations which nobody has thought of."""
+"""Generates random walks for scripts: long seeded sequences of user actions, which reach combinations that nobody has written
+down.
+
+A `Move` picks a request that fits the current state, such as "some running pod fails". `walk` strings random moves together
+into rounds, each with an optional fault and a final convergence. The seeds are fixed, so a walk is as reproducible as any other
+script. The moves here stand in for kubelets and users; scripts add their own.
+"""
 
 from __future__ import annotations
 
@@ -29,8 +35,10 @@ def walk(rounds: int, moves: Sequence[Move], faults: Sequence[Action | None] = (
 
     for number in range(rounds):
         fault = faults[number % len(faults)]
-        yield from [fault] if fault else []
-        yield from (Decide(partial(step, seed)) for seed in (2 * number, 2 * number + 1))
+        if fault:
+            yield fault
+        yield Decide(partial(step, 2 * number))
+        yield Decide(partial(step, 2 * number + 1))
         yield Converge(RECOVERY_S if fault else pause_s)
 
 

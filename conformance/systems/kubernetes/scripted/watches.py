@@ -1,4 +1,8 @@
-"""The connection between a watch of the API server and an informer, which may delay events or break."""
+"""Fault injection for watches: a proxy between the API server's watch and a component's informer.
+
+execution.py wraps each watch of a script in a `Connection`. While that has a fault, it holds all events back, so the informer's
+cache goes stale. The kind of fault decides what happens on recovery.
+"""
 
 from __future__ import annotations
 
@@ -6,8 +10,12 @@ from collections.abc import Callable
 
 from kubeproof.impl.apiserver.watch import Event, Watch
 
-DELAY, EXPIRE, DISCONNECT = "delay", "expire", "disconnect"
-"""The faults of a watch. All hold its events back. Then they arrive, or the watch ends with 410 Gone, or without an error."""
+DELAY = "delay"
+"""The held events arrive."""
+EXPIRE = "expire"
+"""The watch ends with 410 Gone, so the informer must list again."""
+DISCONNECT = "disconnect"
+"""The watch ends without an error."""
 GONE = Event("ERROR", {"kind": "Status", "code": 410, "reason": "Expired"})
 
 

@@ -1,4 +1,10 @@
-"""An accepted write is in the version that it returns, and the generation counts the changes of the spec."""
+"""Checks in logs that an accepted write is stored (`write_takes_effect`), and that `generation_counts_changes` of the spec.
+
+The audit reader has already compared most requests with their responses (facts/effects.py). This rule reports those
+differences, and handles the writes that need the history: those to `scale`, status patches that may have changed nothing, and
+those whose response is not logged. It also checks that metadata.generation rises with each change of the spec, by one at a
+time.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +26,7 @@ GENERATION = "generation_counts_changes"
 POLICIES = "mutatingadmissionpolicies"
 WORKLOADS = frozenset({"deployments", "replicasets", "statefulsets", "replicationcontrollers"})
 COUNTED = WORKLOADS | {"daemonsets", "jobs", "cronjobs", "pods", "poddisruptionbudgets", "ingresses", "networkpolicies"}
-"""Other built-in resources may keep whatever generation a client has sent."""
+"""The built-in resources whose generation the server maintains. Others may keep whatever a client has sent."""
 
 
 class Effects(Rule):
@@ -44,16 +50,18 @@ class Effects(Rule):
             self._check_generation(version, known, known.object.metadata, version.object.metadata)
 
     def responded(self, outcome: Outcome, window: Window) -> None:
-        """At the level Request, one of the versions in the time of a write must have its effect."""
+        """Check a write whose response is not logged (audit level Request): some version during the request must have its
+        effect.
+        """
         if outcome.resource == POLICIES and outcome.result == facts.ACCEPTED:
             self._has_policies = True
         if not outcome.sent or outcome.result != facts.ACCEPTED:
             return
         request = outcome.request
         versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, window.last)
-        if are_all and versions and all(each.exists and each.is_whole for each in versions):
+        if are_all and versions and all(version.exists and version.is_whole for version in versions):
             self.checked(EFFECT)
-            losses = [_find_loss(outcome.sent, each, request) for each in versions]
+            losses = [_find_loss(outcome.sent, version, request) for version in versions]
             if all(losses) and losses[-1] and self.clocks.confirms(window):
                 self._report(versions[-1], request, *losses[-1].texts)
 
@@ -65,6 +73,7 @@ class Effects(Rule):
         if sighting.loss:
             self._report(version, request, *sighting.loss)
             return
+        # A patch is compared only if it may have changed nothing: the size is the same, or another write has made the version.
         is_same_size = known is not None and len(known.fullest.content) == len(version.fullest.content)
         sent = sighting.sent if is_same_size or version.write is not request else b""
         if request.replicas is not None and version.life.resource in WORKLOADS:
@@ -73,7 +82,9 @@ class Effects(Rule):
             self._report(version, request, *loss.texts)
 
     def _report(self, version: Version, request: Request, field: str, sent: str, stored: str) -> None:
-        """Unlike webhooks, policies leave no annotation in the audit event."""
+        """Report a lost value, unless a MutatingAdmissionPolicy exists. Unlike webhooks, these leave no trace in the audit
+        event.
+        """
         self.findings.suspected(
             EFFECT,
             f"the {request.verb} of {version.what} succeeds with {sent} in {field}, but the object has {stored}",
@@ -89,10 +100,11 @@ class Effects(Rule):
             return
         self.checked(GENERATION)
         is_status = version.write is not None and version.write.is_new and version.write.subresource == "status"
+        allowed_rise = 0 if is_status else 1
         if new.generation == old.generation and (change := _find_change(known, version)):
             field, was, now = change.texts
             problem = f"stays {old.generation}, although {field} changes from {was} to {now}"
-        elif new.generation > old.generation + (not is_status) and known is version.before and version.is_direct:
+        elif new.generation > old.generation + allowed_rise and known is version.before and version.is_direct:
             problem = f"goes from {old.generation} to {new.generation} in one change{' of the status' if is_status else ''}"
         else:
             return
@@ -110,14 +122,14 @@ def _find_loss(sent: bytes, version: Version, request: Request) -> Difference | 
 
 
 def _find_change(old: Version, new: Version) -> Difference | None:
-    """A change of the spec. A field that comes or goes may be a new default, or pruned."""
+    """Return a certain change of the spec. A field that appears or vanishes may only be a new default, or pruned."""
     if old.fullest.spec == new.fullest.spec is not None:
         return None
     if type(old.object) is Pod and type(new.object) is Pod and old.object.spec.node_name != new.object.spec.node_name:
         return None  # a binding
-    one, other = (msgspec.json.decode(decode_document(each.fullest.content).spec or b"null") for each in (old, new))
+    one, other = (msgspec.json.decode(decode_document(version.fullest.content).spec or b"null") for version in (old, new))
     if isinstance(one, dict) and isinstance(other, dict):
-        one, other = ({key: own[key] for key in own if one.get(key) != other.get(key)} for own in (one, other))
+        one, other = ({key: spec[key] for key in spec if one.get(key) != other.get(key)} for spec in (one, other))
     for change in differences(("spec",), one, other):
         if (change.first not in (None, "") and change.second is not None) or is_stored(new.life.resource, change):
             return change

@@ -1,4 +1,9 @@
-"""A Lease changes hands as client-go's leader election prescribes: when it has expired, or when its holder has released it."""
+"""Checks in logs that a Lease changes hands as client-go's leader election prescribes.
+
+It compares consecutive versions of each Lease of an election. A takeover must wait until the Lease has expired or was released
+(`lease_takeover_after_expiry`), only the holder may release it (`release_only_own`), and leaseTransitions must count the
+changes of holder (`lease_transitions_counted`). It also records each holder's tenure for the incident timeline.
+"""
 
 from __future__ import annotations
 
@@ -56,24 +61,24 @@ class Elections(Rule):
             self.tenures.append(self._tenures[lease])
 
     def _check_transitions(self, version: Version, new: LeaseSpec, known: Version, old: LeaseSpec, is_direct: bool) -> None:
-        was = old.holder_identity
-        now = new.holder_identity
+        old_holder = old.holder_identity
+        new_holder = new.holder_identity
         if old.lease_transitions is None or new.lease_transitions is None:
             return
         counted = new.lease_transitions - old.lease_transitions
         self.checked("lease_transitions_counted")
-        if not now:
+        if not new_holder:
             return  # a release writes the count that its process remembers, and release_only_own tells if that is the holder
-        # One who takes a released Lease may have been its last holder.
-        least = int(bool(was) and was != now)
-        most = int(was != now)
+        # A process that takes a released Lease may have been its last holder.
+        least = 1 if old_holder and old_holder != new_holder else 0
+        most = 1 if old_holder != new_holder else 0
         if counted < least or (is_direct and counted > most):
             self.violated(
                 "lease_transitions_counted",
                 f"leaseTransitions of Lease {version.life.name} goes from {old.lease_transitions} to {new.lease_transitions}, "
-                + (f"while {now} keeps it" if was == now else f"when {now} takes it"),
-                (known.place, f"the holder is {was or 'nobody'} at resourceVersion {known.at}"),
-                (version.place, f"the holder is {now} at resourceVersion {version.at}"),
+                + (f"while {new_holder} keeps it" if old_holder == new_holder else f"when {new_holder} takes it"),
+                (known.place, f"the holder is {old_holder or 'nobody'} at resourceVersion {known.at}"),
+                (version.place, f"the holder is {new_holder} at resourceVersion {version.at}"),
                 is_certain=self.history.has_lost_nothing,
             )
 
@@ -96,29 +101,34 @@ class Elections(Rule):
         )
 
     def _check_takeover(self, version: Version, new: LeaseSpec, known: Version, old: LeaseSpec, begin: Moment) -> None:
-        """Each candidate measures the time since it observed the last renewal, which is later than the time in that renewal."""
-        seconds = old.lease_duration_seconds or 0
+        """Check that the Lease's duration has passed since its last renewal.
+
+        A candidate measures from when it observed that renewal, which is never earlier than the time written in it.
+        """
+        duration_s = old.lease_duration_seconds or 0
         passed = seconds_between(old.renew_time or "", new.renew_time or "")
         self.checked("lease_takeover_after_expiry")
         if not old.holder_identity:
             return
         end = self._moments[version.life]
-        by_servers = begin.after is not None and end.before is not None and self.clocks.is_within(seconds, begin, end)
-        if by_servers and begin.after and end.before:
+        is_early_by_server_clocks = (
+            begin.after is not None and end.before is not None and self.clocks.is_within(duration_s, begin, end)
+        )
+        if is_early_by_server_clocks and begin.after and end.before:
             passed = end.before.ended - begin.after.began
-        if passed is not None and passed + CLOCKS_DIFFER_S < seconds:
+        if passed is not None and passed + CLOCKS_DIFFER_S < duration_s:
             self.violated(
                 "lease_takeover_after_expiry",
                 f"{new.holder_identity} takes Lease {version.life.name} {passed:.1f} s after "
-                f"{old.holder_identity} renewed it for {seconds} s",
+                f"{old.holder_identity} renewed it for {duration_s} s",
                 (known.place, f"{old.holder_identity} renews it at {old.renew_time}"),
                 (version.place, f"{new.holder_identity} takes it at {new.renew_time}"),
-                is_certain=partial(self.clocks.is_within, seconds, begin, end),
+                is_certain=partial(self.clocks.is_within, duration_s, begin, end),
             )
 
 
 def election_in(version: Version) -> LeaseSpec | None:
-    """The spec of a Lease for which processes compete. Others, such as those of nodes, only tell that their holder is alive."""
+    """Return the spec of a Lease for which processes compete, or None for one that is only a heartbeat, such as a node's."""
     lease = version.object
     if type(lease) is not Lease:
         return None

@@ -1,4 +1,9 @@
-"""The events of one watch: each comes once, in order, and fits those before it."""
+"""Checks the events of each watch by themselves, in the order of their delivery.
+
+Each change must come once, in order of resourceVersions, and not behind a bookmark or the version from which the watch has
+resumed. For each object the types must go ADDED, MODIFIED, DELETED. This runs while the file is read, against the state in
+facts/streams.py. Whether a watch has missed a change that another log has is checked in completeness.py.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,7 @@ class Events(Rule):
             self._check_type(stream, type_, event, last)
 
     def _check_bookmark(self, stream: Stream, bookmark: Sighting) -> None:
-        """A client resumes from a bookmark, so one that goes back makes it receive changes again."""
+        """Check that a bookmark does not go back. A client resumes from it, and would receive changes again."""
         if stream.reached:
             self.checked("watch_bookmark")
         if bookmark.at < stream.reached:
@@ -58,7 +63,7 @@ class Events(Rule):
             self.violated("watch_ordered", reason, (last.place, f"resourceVersion {last.at}"), _line(type_, event))
 
     def _check_type(self, stream: Stream, type_: str, event: Sighting, last: Delivered | None) -> None:
-        """With a selector, too, an object is ADDED, then MODIFIED, then DELETED. It may then be ADDED again."""
+        """Check that an object is ADDED, then MODIFIED, then DELETED. With a selector, it may then be ADDED again."""
         is_present = (event.resource, event.name) in stream.objects
         if stream.removed:
             self.checked("no_change_after_delete")

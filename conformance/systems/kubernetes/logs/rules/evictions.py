@@ -1,4 +1,9 @@
-"""Pods are not evicted from nodes that are alive."""
+"""Checks `no_evict_healthy` in logs: a node that keeps renewing its Lease is not tainted as unreachable.
+
+The taint unreachable:NoExecute evicts the node's pods. A controller manager that was paused can mistake its own pause for a
+failure of the nodes. This rule remembers each node's last two renewals, and compares them with the time at which the taint
+appears.
+"""
 
 from __future__ import annotations
 
@@ -49,8 +54,10 @@ class Evictions(Rule):
 
     def _take_node(self, version: Version, new: Node) -> None:
         name = version.life.name.partition("/")[2]
-        unknown = [each for each in new.status.conditions or () if (each.type, each.status) == ("Ready", "Unknown")]
-        taints = [each for each in new.spec.taints or () if (each.key, each.effect) == (UNREACHABLE, "NoExecute")]
+        unknown = [
+            condition for condition in new.status.conditions or () if (condition.type, condition.status) == ("Ready", "Unknown")
+        ]
+        taints = [taint for taint in new.spec.taints or () if (taint.key, taint.effect) == (UNREACHABLE, "NoExecute")]
         if not unknown:
             self._unknown.pop(name, None)
         elif name not in self._unknown:

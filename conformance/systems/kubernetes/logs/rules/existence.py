@@ -1,4 +1,9 @@
-"""An object that is gone stays gone: a 404, a deletion without a version, and a list without it are observations, too."""
+"""Checks the responses that have no resourceVersion against the history: 404s, deletions, evictions, and writes without bodies.
+
+Such a response is located by its timestamps, as a `Window` of revisions. An accepted request must fit some version in that
+window, and an object that was found absent must never be seen again. For example, a 404 for a pod that exists both before and
+after the request violates `acknowledged_write_is_kept`.
+"""
 
 from __future__ import annotations
 
@@ -13,14 +18,16 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 
 KEPT = "acknowledged_write_is_kept"
 _UNPLACED = (facts.ACCEPTED, facts.DELETING, facts.REMOVED)
-"""Their precondition held at some time during the request."""
+"""With these results, the precondition of a write must have held at some time during its request."""
 
 
 class Absences(Rule):
-    """A rule that finds objects to be gone. A deletion may be in no log, so only a later sighting refutes that."""
+    """The base of the rules that observe an object's absence. Its deletion may be in no log, so only a later sighting is
+    wrong.
+    """
 
     def note_absence(self, version: Version, absence: Absence) -> None:
-        """The object of this version is gone."""
+        """Record that the object of this version no longer exists, and check that against what is known already."""
         life = version.life
         if absence.by is not None and not version.change & facts.DELETED and self.history.lasted(version, absence.by):
             life.until = max(life.until, absence.by)
@@ -29,7 +36,7 @@ class Absences(Rule):
         self.history.retire(life)
 
     def refute(self, life: Life, absence: Absence) -> None:
-        """Report a line by which the object has outlasted its absence."""
+        """Report a violation if a line proves that the object still existed after its absence."""
         read = life.read
         request = absence.request
         if absence.by is not None and life.until >= absence.by:
@@ -67,26 +74,28 @@ class Existence(Absences):
             self._note_deleting(outcome, window)
         if result in (facts.FOUND, facts.NOT_FOUND, facts.REMOVED) or (result in facts.SUCCESSES and self.history.coverage.names):
             versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, window.last)
-            own = [each for each in versions if "" in (outcome.uid, each.life.uid) or each.life.uid == outcome.uid]
+            own_versions = [
+                version for version in versions if "" in (outcome.uid, version.life.uid) or version.life.uid == outcome.uid
+            ]
             if result == facts.NOT_FOUND:
                 self._note_not_found(outcome.request, window, versions)
             elif are_all and not outcome.name.endswith("/"):  # a generated name is only in the body of the response
-                self._check_effect(outcome, window, own)
+                self._check_effect(outcome, window, own_versions)
             if result == facts.REMOVED:
-                self._check_removal(outcome, window, own)
+                self._check_removal(outcome, window, own_versions)
 
     def _check_precondition(self, outcome: Outcome, window: Window) -> None:
         request = outcome.request
         versions = self.history.versions(outcome.resource, outcome.name, window.first)
-        if not versions or (had := versions[0]).at > window.first or not had.exists:
+        if not versions or (earlier := versions[0]).at > window.first or not earlier.exists:
             return
         self.checked("cas_no_lost_update")
-        if had.at > request.expected:
+        if earlier.at > request.expected:
             self.violated(
                 "cas_no_lost_update",
-                f"the {request.verb} of {had.what} with resourceVersion {request.expected} is accepted, "
-                f"but the object had {had.at}",
-                (had.place, f"{had.what} had {had.at}"),
+                f"the {request.verb} of {earlier.what} with resourceVersion {request.expected} is accepted, "
+                f"but the object had {earlier.at}",
+                (earlier.place, f"{earlier.what} had {earlier.at}"),
                 (request.place, f"it is accepted at {time_text(request.ended)}"),
                 is_certain=lambda: self.clocks.confirms(window._replace(before=None)) and self.history.has_lost_nothing(),
             )
@@ -95,13 +104,15 @@ class Existence(Absences):
         versions = self.history.versions(outcome.resource, outcome.name, window.first)
         # An eviction names no uid. It is about the pod that has the name before and after it.
         uid = outcome.uid or (versions[0].life.uid if versions and versions[0].at <= window.first else None)
-        for version in [each for each in versions if each.life.uid == uid]:
+        for version in versions:
+            if version.life.uid != uid:
+                continue
             self.checked(KEPT)
             version.life.deleting = window
             self._check_deleting(version, window)
 
     def _check_deleting(self, version: Version, window: Window) -> None:
-        """After an accepted eviction or deletion, an object has a deletionTimestamp as long as it exists."""
+        """Check that after an accepted eviction or deletion, an object has a deletionTimestamp as long as it exists."""
         request = window.request
         read = version.read
         if not version.exists or version.object is None or version.object.metadata.deletion_timestamp:
@@ -129,24 +140,25 @@ class Existence(Absences):
                 (first.place, f"it exists at resourceVersion {first.at}"),
                 (request.place, f"404 at {time_text(request.ended)}"),
             )
-            last = next(each for each in reversed(versions) if each.life is first.life)
+            last = next(version for version in reversed(versions) if version.life is first.life)
             self.note_absence(last, Absence(KEPT, reason, lines, window.last, request, partial(self.clocks.confirms, window)))
 
-    def _check_effect(self, outcome: Outcome, window: Window, own: list[Version]) -> None:
-        """The history has all versions of the object in the time of an accepted request."""
+    def _check_effect(self, outcome: Outcome, window: Window, versions: list[Version]) -> None:
+        """Check that an accepted request was possible, given all versions that its object had during the request."""
         request = outcome.request
         self.checked(KEPT)
         property_ = KEPT
         problem = ""
-        present = [each for each in own if each.change != facts.DELETED]
+        present = [version for version in versions if version.change != facts.DELETED]
         if request.verb == "create" and not outcome.subresource:
-            problem = "" if any(each.change & facts.ADDED and each.at > window.first for each in own) else "it is not created"
+            if not any(version.change & facts.ADDED and version.at > window.first for version in versions):
+                problem = "it is not created"
         elif not present and request.verb != "deletecollection":
             problem = f"no object with uid {outcome.uid} exists" if outcome.uid else "it does not exist"
-        elif request.expected_uid and all(each.life.uid not in ("", request.expected_uid) for each in present):
+        elif request.expected_uid and all(version.life.uid not in ("", request.expected_uid) for version in present):
             property_ = "delete_hits_uid"
             problem = f"it never has the uid {request.expected_uid} that was sent"
-        elif request.expected and all(each.at != request.expected for each in present):
+        elif request.expected and all(version.at != request.expected for version in present):
             property_ = "cas_no_lost_update"
             problem = f"it never has the resourceVersion {request.expected} that was sent"
         if problem:
@@ -154,12 +166,12 @@ class Existence(Absences):
             self.violated(
                 property_,
                 f"the {verb} of {described(outcome.resource, outcome.name)} is accepted, but {problem}",
-                *[(each.place, f"its last change has resourceVersion {each.at}") for each in own[-1:]],
+                *[(version.place, f"its last change has resourceVersion {version.at}") for version in versions[-1:]],
                 (request.place, f"it is accepted at {time_text(request.ended)}"),
                 is_certain=partial(self.clocks.confirms, window),
             )
 
-    def _check_removal(self, outcome: Outcome, window: Window, own: list[Version]) -> None:
+    def _check_removal(self, outcome: Outcome, window: Window, versions: list[Version]) -> None:
         request = outcome.request
         what = described(outcome.resource, outcome.name)
         if request.expected_uid and outcome.uid:
@@ -167,23 +179,29 @@ class Existence(Absences):
             if request.expected_uid != outcome.uid:
                 reason = f"a deletion of {what} with uid {request.expected_uid} removes the object with uid {outcome.uid}"
                 self.violated("delete_hits_uid", reason, (request.place, f"the precondition was uid {request.expected_uid}"))
-        own = [each for each in own if each.life.uid == outcome.uid] if outcome.uid else own
-        if not own or any(each.life is not own[0].life for each in own):
+        if outcome.uid:
+            versions = [version for version in versions if version.life.uid == outcome.uid]
+        if not versions or any(version.life is not versions[0].life for version in versions):
             return
         # All versions of the object precede its removal, so a deletion must have sent the last one. An update that removes
         # the last finalizer deletes in a second step, without that precondition (k8s.io/apiserver, deleteDuringUpdate).
-        states = [each for each in own if each.exists and (each.at == request.expected or not is_first_step_of_deletion(each))]
+        states = [
+            version
+            for version in versions
+            if version.exists and (version.at == request.expected or not is_first_step_of_deletion(version))
+        ]
         if request.expected and states and request.verb == "delete":
             self.checked("cas_no_lost_update")
-            if (had := states[-1].at) > request.expected:
+            if (latest := states[-1].at) > request.expected:
                 reason = (
-                    f"the {request.verb} of {what} with resourceVersion {request.expected} is accepted, but the object had {had}"
+                    f"the {request.verb} of {what} with resourceVersion {request.expected} is accepted, "
+                    f"but the object had {latest}"
                 )
                 self.violated(
-                    "cas_no_lost_update", reason, (states[-1].place, f"{what} had {had}"), (request.place, "it is removed")
+                    "cas_no_lost_update", reason, (states[-1].place, f"{what} had {latest}"), (request.place, "it is removed")
                 )
         line = request.place, f"its {request.verb} is accepted at {time_text(request.ended)}"
         is_certain = partial(self.clocks.confirms, window._replace(after=None))
         self.note_absence(
-            own[-1], Absence(KEPT, f"{what} still exists after it was removed", (line,), window.last, request, is_certain)
+            versions[-1], Absence(KEPT, f"{what} still exists after it was removed", (line,), window.last, request, is_certain)
         )

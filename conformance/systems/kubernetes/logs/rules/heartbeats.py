@@ -1,4 +1,9 @@
-"""Most writes of a cluster only renew the Lease of a node. One test for such a heartbeat takes the place of five rules."""
+"""A fast path through the log checker for node heartbeats, which are most of the writes in a cluster.
+
+readers/heartbeats.py marks the routine renewals of nodes' Leases. If such a renewal directly follows the version that it names,
+and no other line is involved, five of the rules could find nothing in it. judge.py then has `Heartbeats.take` append it to the
+history directly, and call only the rules that need heartbeats (`Rule.on_heartbeat`).
+"""
 
 from __future__ import annotations
 
@@ -11,7 +16,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Share
 
 
 class Heartbeats(Rule):
-    """Finds no violation. A renewal about which anything is unusual goes to all rules, like any other version."""
+    """Reports no violation itself. A renewal with anything unusual goes to all rules, like any other version."""
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)

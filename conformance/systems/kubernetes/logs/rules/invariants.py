@@ -1,4 +1,9 @@
-"""Users' invariants, on every state of the objects that they read."""
+"""Evaluates a user's CEL invariant (kubernetes/invariants.py) on the states that logs show.
+
+The rule keeps the current objects of the kinds that the invariant reads, and evaluates it after each change. An eventual
+invariant is evaluated only at the end. If it is false while the logs may lack objects or fields, the verdict is `unknown`
+instead of `violated`.
+"""
 
 from __future__ import annotations
 
@@ -70,12 +75,13 @@ class UsersInvariant(Rule):
                 self.findings.obstacles[self._invariant.name] = f"{self._invariant.name} is still false where the logs end"
 
     def _evaluate(self, at: int, place: int, what: str, only: Sequence[Any] | None = None) -> None:
+        """Evaluate the invariant on the current state, or on `only` these objects, and report when it becomes false."""
         if self._reduced and only is None:
             return
         name = self._invariant.name
         coverage = self.history.coverage
-        is_known = only is not None or all(self.history.knows_all(each, at, at) for each in self._objects)
-        if not is_known and all(coverage.has_all(each) for each in self._objects):
+        is_known = only is not None or all(self.history.knows_all(resource, at, at) for resource in self._objects)
+        if not is_known and all(coverage.has_all(resource) for resource in self._objects):
             return  # the watches have not begun yet, or have ended
         self._last = at, place, what
         if self._invariant.is_eventual:
@@ -102,6 +108,6 @@ def _resource(kind: Kind) -> str:
 
 
 def _custom_kinds(names: Sequence[str]) -> list[Kind]:
-    """Logs have no definitions, so a custom resource is named as PLURAL.GROUP."""
+    """Return a kind for each name of a custom resource. Logs have no definitions, so the name must be PLURAL.GROUP."""
     parts = [name.lower().partition(".") for name in names]
     return [Kind(group, "v1", plural, plural) for plural, _, group in parts if resource_named(plural, group) != plural]

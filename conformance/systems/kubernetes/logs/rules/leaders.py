@@ -1,4 +1,11 @@
-"""A component writes only while it holds its Lease. Kubernetes has no fencing, so a leader that was paused can violate this."""
+"""Checks `one_active_leader` in audit logs: a component writes only while it holds its Lease.
+
+Kubernetes has no fencing, so a leader that was paused can resume and write after another has taken over. For each write of a
+candidate (facts/processes.py identifies these), the rule looks up who held the Lease at that revision. A write without a
+resourceVersion is a violation only if others held the Lease throughout its request.
+
+This needs the bodies of the Lease's updates. renewals.py covers audit logs without them.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.elections import electi
 from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Shared
 
 UNGUARDED = frozenset({"leases", "leasecandidates"})
-"""Standbys write these, too. So they do Events and reviews, which are not read at all."""
+"""Standbys may write these, too. The same goes for Events and reviews, which the readers skip."""
 
 
 class _Write(NamedTuple):
@@ -26,32 +33,38 @@ class _Write(NamedTuple):
 
 
 class Candidates(Rule):
-    """A rule about the writes of candidates. A process with several Leases needs one: no log tells which one guards a write."""
+    """The base of the rules about candidates' writes.
+
+    For a process with several Leases, holding any of them suffices: no log tells which one guards a write.
+    """
 
     def note_holder(self, role: Role) -> None:
-        """A process has written while it held its Lease."""
+        """Record that a process has written while it held its Lease. That counts as a check only if it has a rival."""
         if role.is_ambiguous:
             self.cannot_tell(role.lease)
         elif role.has_rivals:
             self.checked(ONE_LEADER)
 
     def cannot_tell(self, lease: str) -> None:
-        """Two candidates look like one process."""
+        """Leave the properties unchecked, because two candidates look like one process."""
         why = f"the candidates for Lease {lease} cannot be told apart: give each its own user, certificate or address"
         self.findings.obstacles.setdefault(ONE_LEADER, why)
         self.findings.obstacles.setdefault("release_only_own", why)
 
     def note_overlap(self, write: Request, lease: str, holder: str) -> None:
-        """A write without a version has ended after another process took the Lease, and no log tells which came first."""
+        """Leave the property unchecked, because a write without a version overlaps a takeover, and no log tells which came
+        first.
+        """
         actor = self.processes.actors[write.actor]
         why = f"a write of {actor} ends after {holder} has taken Lease {lease}, and may have preceded that"
         self.findings.obstacles.setdefault(ONE_LEADER, why)
 
     def note_unfenced(self, write: Request, what: str, lease: str, holder: str, tenure: int | None) -> None:
-        """A process has written while another one held its Lease. `tenure` tells the tenures of that one apart."""
+        """Record a write that a process has made while another held its Lease. `tenure` tells that holder's tenures apart."""
         key = (self.processes.actors[write.actor].process, lease, holder)
         role = self.processes.role(write.actor, lease)
-        self.unfenced.setdefault((key, tenure), Unfenced(*key, min(role.identities if role else (), default=""))).add(write, what)
+        identity = min(role.identities, default="") if role else ""
+        self.unfenced.setdefault((key, tenure), Unfenced(*key, identity)).add(write, what)
 
 
 class Leaders(Candidates):
@@ -80,9 +93,9 @@ class Leaders(Candidates):
         request = sighting.request
         if sighting.source == facts.WRITE and request and sighting.resource not in UNGUARDED:
             # Only one of the writes that return a version stays its `write`, and that may be the request of a user.
-            for each in filter(None, (version.write, request)):
-                if self.processes.roles(each.actor):
-                    self._take(each, version.what)
+            for write in filter(None, (version.write, request)):
+                if self.processes.roles(write.actor):
+                    self._take(write, version.what)
 
     def responded(self, outcome: Outcome, _window: Window) -> None:
         request = outcome.request
@@ -91,20 +104,24 @@ class Leaders(Candidates):
             self._check(_Write(request, f"binds pod {outcome.name}" if outcome.node else writing(request.verb, what)))
 
     def _take(self, request: Request, what: str) -> None:
-        for role in self.processes.roles(request.actor) if request.is_new else ():
-            lease = self.history.latest["leases"].get(role.lease)
-            if lease is not None and (spec := election_in(lease)) and spec.holder_identity in role.identities:
-                self.note_holder(role)
-                return
+        """Accept a write of the current holder immediately, and defer any other until the history has passed its end."""
+        if request.is_new:
+            for role in self.processes.roles(request.actor):
+                lease = self.history.latest["leases"].get(role.lease)
+                if lease is not None and (spec := election_in(lease)) and spec.holder_identity in role.identities:
+                    self.note_holder(role)
+                    return
         self.agenda.after(request, partial(self._check, _Write(request, writing(request.verb, what))))
 
     def _check_handover(self, version: Version, known: Version) -> None:
-        """Two holders that look like one process may be two, or one that has restarted."""
+        """Detect a handover between two holders that look like one process. Unless that is a restart, writes cannot be
+        attributed.
+        """
         old = election_in(known)
         new = election_in(version)
         role = self.processes.role(version.write.actor, version.life.name) if version.write else None
         if role is not None and old is not None and new is not None:
-            last = self._last_holders.get(role.lease) if not old.holder_identity else old.holder_identity
+            last = old.holder_identity or self._last_holders.get(role.lease)
             if last and new.holder_identity and new.holder_identity != last and last in role.identities:
                 # Components call themselves HOST_UUID.
                 is_restart = role.has_rivals and last.partition("_")[0] == new.holder_identity.partition("_")[0]
@@ -142,12 +159,12 @@ class Leaders(Candidates):
                 )
 
     def _held_by_others(self, role: Role, request: Request, first: int, last: int | None) -> Version | None:
-        """The version of a Lease at the first revision, if it is not the actor's up to the last."""
+        """Return the Lease's version at the revision `first`, if the actor certainly did not hold it from there to `last`."""
         versions = self.history.versions("leases", role.lease, first)
         if not versions or versions[0].at > first:
             return None
         holders = self.processes.holders[role.lease]
-        for version, next_ in zip(versions, [*versions[1:], None], strict=True):
+        for version, following in zip(versions, [*versions[1:], None], strict=True):
             spec = election_in(version)
             if spec is None or not version.exists:
                 return None
@@ -159,26 +176,29 @@ class Leaders(Candidates):
                     self._doubt_if_replaced(role, request, spec, versions)
                 return None
             # The actor may have held the Lease in versions that no log has.
-            later = next_ and election_in(next_)
+            later = following and election_in(following)
             is_same_tenure = later and later.lease_transitions == spec.lease_transitions is not None
-            if next_ and not next_.is_direct and not is_same_tenure:
+            if following and not following.is_direct and not is_same_tenure:
                 return None
-            if next_ is None or (last is not None and next_.at > last):
+            if following is None or (last is not None and following.at > last):
                 break
         return versions[0]
 
     def _doubt_if_replaced(self, role: Role, request: Request, held: LeaseSpec, versions: list[Version]) -> None:
-        """A write without a version may have taken effect at the end of its request, when another process held the Lease."""
+        """Note an overlap if another process held the Lease by the end of a request, when its write may have taken effect."""
         latest = election_in(versions[-1])
         if latest is None or (latest.holder_identity, latest.lease_transitions) == (held.holder_identity, held.lease_transitions):
             return
-        earlier = [each for each in versions if each.write is not None and each.write.ended < request.ended]
+        earlier = [version for version in versions if version.write is not None and version.write.ended < request.ended]
         spec = election_in(earlier[-1]) if earlier else None
         if spec and spec.holder_identity and spec.holder_identity not in role.identities:
             self.note_overlap(request, role.lease, spec.holder_identity)
 
     def _is_long_free(self, release: Version, role: Role, request: Request) -> bool:
-        """Workers may finish a moment after a release. A holder whose Lease another process has released cannot know that."""
+        """Whether a write is wrong although the Lease is only released, not taken.
+
+        Workers may finish a moment after a release. And a holder cannot know that another process has released its Lease.
+        """
         write = release.write
         held = release.before and election_in(release.before)
         if write is None or not held or request.began - write.ended <= CLOCKS_DIFFER_S + self.clocks.shown_s:

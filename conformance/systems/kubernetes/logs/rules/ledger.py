@@ -1,4 +1,8 @@
-"""What live objects together use of something limited: a node, a quota, an address."""
+"""Accounting of a limited resource among live objects, for the rules about node capacity, quotas and cluster IPs.
+
+A `Ledger` sums what each object uses. But logs may lack an object's deletion, so that total can be too high. It only raises a
+suspicion (`exceeded`). A violation needs the `proven` sum, which counts just the objects that are known to have still existed.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +13,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.history import Histor
 from kubeproof.conformance.systems.kubernetes.objects.amounts import Amounts
 
 EVIDENCE = 5
-"""So many of the objects are named in a violation."""
+"""At most this many of the objects are named in a violation."""
 
 
 @dataclass(slots=True)
@@ -21,14 +25,14 @@ class Claim:
 
 
 class Ledger:
-    """An object whose deletion is in no log stays here, so a sum proves something only of those known to have lasted."""
+    """The usage of each object that may still exist, and the totals by resource."""
 
     def __init__(self) -> None:
         self.claims: dict[Life, Claim] = {}
         self.totals: Amounts = {}
 
     def add(self, version: Version, amounts: Amounts) -> None:
-        """An object begins to use something, or uses other amounts from now on."""
+        """Set what an object uses from this version on."""
         if version.life in self.claims:
             self.remove(version.life)
         self.claims[version.life] = Claim(version, amounts)
@@ -37,22 +41,24 @@ class Ledger:
             totals[resource] = totals.get(resource, 0) + amount
 
     def remove(self, life: Life) -> None:
-        """An object may use nothing from now on."""
+        """Stop counting an object."""
         if claim := self.claims.pop(life, None):
             totals = self.totals
             for resource, amount in claim.amounts.items():
                 totals[resource] -= amount
 
     def exceeded(self, amounts: Amounts, limits: Amounts) -> list[str]:
-        """The resources among some amounts of which all objects use more than the limit."""
-        return [each for each, amount in amounts.items() if amount and each in limits and self.totals[each] > limits[each]]
+        """Return those resources of `amounts` whose total is above its limit."""
+        return [name for name, amount in amounts.items() if amount and name in limits and self.totals[name] > limits[name]]
 
     def evidence(self, resource: str, text: Callable[[Claim], str]) -> list[tuple[int, str]]:
-        """The lines of the last objects that began to use a resource."""
-        claims = [each for each in self.claims.values() if each.amounts.get(resource)]
-        return [(each.version.place, text(each)) for each in claims[-EVIDENCE:]]
+        """Return the lines of the objects that have most recently started to use a resource."""
+        claims = [claim for claim in self.claims.values() if claim.amounts.get(resource)]
+        return [(claim.version.place, text(claim)) for claim in claims[-EVIDENCE:]]
 
     def proven(self, history: History, resource: str, at: int) -> Callable[[], int]:
-        """A function that sums what the present objects are known to have used at a revision. Later lines may add to that."""
+        """Return a function that sums what the current objects have certainly used at a revision. Later lines may raise that
+        sum.
+        """
         claims = list(self.claims.values())
-        return lambda: sum(each.amounts.get(resource, 0) for each in claims if history.outlasted(each.version, at))
+        return lambda: sum(claim.amounts.get(resource, 0) for claim in claims if history.outlasted(claim.version, at))

@@ -1,6 +1,10 @@
-"""A list is the history at one revision that its options allow.
+"""Checks `list_consistent` in logs: a list is a snapshot of the store at a revision that its options allow.
 
-That each item is a version which lasted until then follows from the rules for sightings, as an item is one.
+When the history has reached a list's revision, the list must contain exactly the live objects that match its selectors. The
+pages of a list must share one revision, and neither overlap nor skip an object. A consistent list must not be older than a
+write that ended before it started.
+
+That each item has the right version and content is left to the other rules, since an item is a sighting like any other.
 """
 
 from __future__ import annotations
@@ -63,7 +67,7 @@ class Lists(Absences):
             self._check_count(listing, listing.count, "", "items")
 
     def _check_page(self, listing: Listing, page: Page, names: set[str]) -> None:
-        """A page has the names after those of the previous page, up to its own last one. With selectors it may be empty."""
+        """Check that a page has all names after the previous page's, up to its own last one. With selectors it may be empty."""
         after = self._join(listing, page, names) if page.token else ""
         last = max(names, default=after)
         if page.next_token:
@@ -80,7 +84,7 @@ class Lists(Absences):
         self._check_missing(listing, lambda name: name not in names and name > first and (name < last or not page.next_token))
 
     def _join(self, listing: Listing, page: Page, names: set[str]) -> str | None:
-        """Compare a page with the one that has returned its token. Returns the last name of that one, if it is known."""
+        """Compare a page with the one that has returned its token. Return the last name of that one, if it is known."""
         cut = self._cuts.get((listing.resource, listing.scope, page.token))
         if cut is None or cut.page.next_token != page.token:
             self._note_cut(listing, page.token, _Cut(listing.at, listing.place, page, None))
@@ -108,15 +112,15 @@ class Lists(Absences):
             del self._cuts[next(iter(self._cuts))]
 
     def _check_count(self, listing: Listing, count: int, after: str, what: str) -> None:
-        """Compare a number with that of the objects after a name."""
+        """Compare a reported number of items with that of the live objects whose names come after `after`."""
         history = self.history
         at = listing.at
-        later = [each for each in history.live(listing.resource, listing.scope.namespace) if each.life.name > after]
-        least = sum(bool(_is_selected(each, listing.scope)) and history.lasted(each, at) for each in later)
+        later = [version for version in history.live(listing.resource, listing.scope.namespace) if version.life.name > after]
+        least = sum(bool(_is_selected(version, listing.scope)) and history.lasted(version, at) for version in later)
         most = None
         if history.knows_all(listing.resource, at, at):
             self.checked(ID)
-            most = sum(_is_selected(each, listing.scope) is not False for each in later)
+            most = sum(_is_selected(version, listing.scope) is not False for version in later)
         if count < least or (most is not None and count > most):
             self._report(listing, f"has {count} {what}, but {least} such objects exist", is_certain=history.has_lost_nothing)
 
@@ -152,6 +156,7 @@ class Lists(Absences):
                 self.violated(ID, reason, *lines)
 
     def _check_time(self, resource: str, request: Request) -> None:
+        """Check that the revision of a consistent list was the store's latest at some time during the request."""
         window = self.history.window(request)
         after = window.after
         before = window.before

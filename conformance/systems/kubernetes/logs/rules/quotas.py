@@ -1,4 +1,9 @@
-"""What a ResourceQuota counts does not grow beyond its limits (Kubernetes, "Resource Quotas")."""
+"""Checks `quota_never_exceeded` in logs: usage does not grow beyond a ResourceQuota's limits (Kubernetes, "Resource Quotas").
+
+It checks both the quota's own status.used, and a recount of the namespace's objects in a ledger (ledger.py). The logs may lack
+a deletion, so an excess in the recount is a violation only once they prove that the objects and the limit have existed
+together.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import at
 
 ID = "quota_never_exceeded"
 COUNTED = frozenset({"configmaps", "persistentvolumeclaims", "replicationcontrollers", "resourcequotas", "secrets", "services"})
-"""Their number has a limit under their own name, too."""
+"""A quota may limit the number of these under their plain name, without `count/`."""
 
 
 @dataclass(slots=True)
@@ -66,7 +71,8 @@ class Quotas(Rule):
                 del self._accounts[namespace]
 
     def _take_quota(self, version: Version, quota: Quota, known: Version | None) -> None:
-        limits, namespace = amounts(quota.status.hard), _namespace(version.life)  # admission reads the limits in the status
+        limits = amounts(quota.status.hard)  # Admission reads the limits in the status.
+        namespace = _namespace(version.life)
         account = self._accounts[namespace].get(version.life)
         if account is not None and account.limits == limits:
             account.latest = version
@@ -77,9 +83,9 @@ class Quotas(Rule):
         scopes = (*map(ScopeRequirement, quota.spec.scopes or ()), *((selector and selector.match_expressions) or ()))
         account = self._accounts[namespace][version.life] = _Account(version, version, limits, scopes)
         for resource in list(self.history.latest):
-            for each in self.history.live(resource, namespace):
-                if used := _used(each, account):
-                    account.ledger.add(each, used)
+            for existing in self.history.live(resource, namespace):
+                if used := _used(existing, account):
+                    account.ledger.add(existing, used)
 
     def _check_status(self, version: Version, used: Amounts, known: Version, before: Amounts, limits: Amounts) -> None:
         self.checked(ID)
@@ -106,11 +112,8 @@ class Quotas(Rule):
         else:
             ledger.add(version, used)
             if version.change == facts.ADDED or claim is not None:
-                self._check(
-                    account,
-                    version,
-                    {name: each for name, each in used.items() if claim is None or each > claim.amounts.get(name, 0)},
-                )
+                grown = {name: amount for name, amount in used.items() if claim is None or amount > claim.amounts.get(name, 0)}
+                self._check(account, version, grown)
 
     def _check(self, account: _Account, version: Version, added: Amounts) -> None:
         since = account.since
@@ -139,11 +142,11 @@ def _namespace(life: Life) -> str:
 
 
 def _used(version: Version, account: _Account) -> Amounts:
-    """What an object uses at least of the limits of a quota."""
+    """Return the least that an object uses of a quota's limits."""
     resource = version.life.resource
     limits = account.limits
     object_ = version.object
-    if account.scopes and not (isinstance(object_, Pod) and all(_is_in_scope(object_.spec, each) for each in account.scopes)):
+    if account.scopes and not (isinstance(object_, Pod) and all(_is_in_scope(object_.spec, scope) for scope in account.scopes)):
         return {}
     used = _demanded(object_) | {name: ONE for name in limits if _counted_by(name) == resource}
     return {name: amount for name, amount in used.items() if amount and name in limits}
@@ -151,7 +154,7 @@ def _used(version: Version, account: _Account) -> Amounts:
 
 @lru_cache(maxsize=1024)
 def _counted_by(limit: str) -> str:
-    """The resource whose objects a limit counts, whatever their state, if there is one."""
+    """Return the resource whose objects a limit counts whatever their state, or ""."""
     if not limit.startswith("count/"):
         return limit if limit in COUNTED else ""
     plural, _, group = limit.removeprefix("count/").partition(".")
@@ -161,26 +164,32 @@ def _counted_by(limit: str) -> str:
 def _demanded(object_: Object | None) -> Amounts:
     # A pod that is being deleted ceases to count when its grace period is over.
     if isinstance(object_, Pod) and object_.status.phase not in TERMINAL and not object_.metadata.deletion_timestamp:
-        asked = {f"{kind}.{name}": each for kind in ("requests", "limits") for name, each in object_.spec.total(kind).items()}
-        return object_.spec.total("requests") | asked | {"pods": ONE}
+        by_kind = {
+            f"{kind}.{name}": amount for kind in ("requests", "limits") for name, amount in object_.spec.total(kind).items()
+        }
+        return object_.spec.total("requests") | by_kind | {"pods": ONE}
     if isinstance(object_, Service):
-        return {"services.loadbalancers": ONE * (object_.spec.type == "LoadBalancer")}
+        return {"services.loadbalancers": ONE if object_.spec.type == "LoadBalancer" else 0}
     if isinstance(object_, VolumeClaim):
         storage = amounts(at(msgspec.json.decode(object_.spec.resources), "requests")).get("storage", 0)
-        class_ = f"{object_.spec.storage_class_name}.storageclass.storage.k8s.io"
-        return {"requests.storage": storage, f"{class_}/requests.storage": storage, f"{class_}/persistentvolumeclaims": ONE}
+        class_prefix = f"{object_.spec.storage_class_name}.storageclass.storage.k8s.io"
+        return {
+            "requests.storage": storage,
+            f"{class_prefix}/requests.storage": storage,
+            f"{class_prefix}/persistentvolumeclaims": ONE,
+        }
     return {}
 
 
 def _is_in_scope(pod: PodSpec, scope: ScopeRequirement) -> bool:
-    """No pod is counted for a scope that is not known here."""
+    """Whether a pod is in a quota's scope. No pod is counted for a scope that is not implemented here."""
     name = scope.scope_name
-    class_ = pod.priority_class_name
+    priority_class = pod.priority_class_name
     if name in ("Terminating", "NotTerminating"):
         return (pod.active_deadline_seconds is not None) == (name == "Terminating")
     if name in ("BestEffort", "NotBestEffort"):
-        asked = plus(pod.total("requests"), pod.total("limits"))
-        return (not asked.get("cpu") and not asked.get("memory")) == (name == "BestEffort")
-    is_among = class_ in (scope.values or ())
-    results = {"In": is_among, "NotIn": not is_among, "Exists": bool(class_), "DoesNotExist": not class_}
+        resources = plus(pod.total("requests"), pod.total("limits"))
+        return (not resources.get("cpu") and not resources.get("memory")) == (name == "BestEffort")
+    is_among = priority_class in (scope.values or ())
+    results = {"In": is_among, "NotIn": not is_among, "Exists": bool(priority_class), "DoesNotExist": not priority_class}
     return name == "PriorityClass" and results.get(scope.operator, False)

@@ -1,4 +1,9 @@
-"""A write is rejected as a conflict only if there is one, and a rejected write changes nothing."""
+"""Checks rejected writes in logs: a 409 needs a real conflict, and a rejected write or a dry run must change nothing.
+
+For `rejection_is_justified`, the object's versions during the request must explain the conflict. For
+`rejected_write_has_no_effect`, the rule looks for a version that a watch has delivered, that no accepted request accounts for,
+and that has what a rejected request has sent. Both need a recorded watch.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,8 @@ class Rejections(Rule):
 
     def changed(self, version: Version, _known: Version | None) -> None:
         if _is_audited(version):
-            self._first_write, self._last_write = self._first_write or version.at, version.at
+            self._first_write = self._first_write or version.at
+            self._last_write = version.at
             if (
                 version.write
                 and version.write.verb == "delete"
@@ -59,10 +65,11 @@ class Rejections(Rule):
         # A write whose outcome is unknown may be committed long after its response.
         last = None if outcome.result == facts.UNKNOWN else window.last
         versions, are_all = self.history.during(outcome.resource, outcome.name, window.first, last)
-        made = [each for each in versions if each.at > window.first and _may_have_made(outcome, each)]
+        made = [version for version in versions if version.at > window.first and _may_have_made(outcome, version)]
         if not is_rejected:
-            for version in made if outcome.request.actor != facts.NO_ACTOR or outcome.result == facts.UNKNOWN else ():
-                version.is_explained = True
+            if outcome.request.actor != facts.NO_ACTOR or outcome.result == facts.UNKNOWN:
+                for version in made:
+                    version.is_explained = True
             return
         if are_all:
             self._compared.add(outcome.resource)
@@ -74,7 +81,9 @@ class Rejections(Rule):
     def end(self) -> None:
         while self._unwritten:
             self._count(self._unwritten.popleft())
-        suspects = [each for each in self._suspects.values() if not each[0].is_explained]
+        suspects = [
+            (version, outcome, window) for version, outcome, window in self._suspects.values() if not version.is_explained
+        ]
         if not self._first_write:
             return
         if any(not self._unexplained[resource] for resource in self._compared):
@@ -103,24 +112,25 @@ class Rejections(Rule):
         request = outcome.request
         what = described(outcome.resource, outcome.name)
         if outcome.result == facts.EXISTS:
-            is_justified = any(each.change != facts.DELETED for each in versions)
+            is_justified = any(version.change != facts.DELETED for version in versions)
             reason = f"a create of {what} is rejected because it exists, but it does not"
         elif outcome.result == facts.CONFLICT and request.expected:
-            is_justified = [each.at for each in versions] != [request.expected] or request.expected > window.first
+            # A conflict is unjustified only if the object had the sent version and UID throughout the request.
+            is_justified = [version.at for version in versions] != [request.expected] or request.expected > window.first
             is_justified = is_justified or request.expected_uid not in ("", versions[0].life.uid)
             reason = f"the {request.verb} of {what} gets a conflict, but its resourceVersion {request.expected} is the latest"
         else:
             return
         self.checked(JUSTIFIED)
         if not is_justified:
-            lines = [(each.place, f"the last change before it, at resourceVersion {each.at}") for each in versions[:1]]
+            lines = [(version.place, f"the last change before it, at resourceVersion {version.at}") for version in versions[:1]]
             self.violated(
                 JUSTIFIED, reason, *lines, (request.place, "status 409"), is_certain=partial(self.clocks.confirms, window)
             )
 
 
 class DryRuns(Rule):
-    """The uid that a dry run has returned is that of no object, whichever logs are missing."""
+    """Checks that no object has the UID that a dry run has returned. That is a violation whichever logs are missing."""
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
@@ -171,10 +181,11 @@ def _is_effect_of(outcome: Outcome, version: Version) -> bool:
     if request.verb == "delete" or outcome.subresource == "eviction":
         if outcome.resource == "endpoints" or "." in outcome.resource:
             return False  # API servers delete these with their Service or their CustomResourceDefinition, without a request
-        is_marked = (
-            old is not None and new is not None and bool(new.metadata.deletion_timestamp) > bool(old.metadata.deletion_timestamp)
-        )
-        return is_marked or version.change == facts.DELETED
+        if version.change == facts.DELETED:
+            return True
+        if old is None or new is None:
+            return False
+        return bool(new.metadata.deletion_timestamp) and not old.metadata.deletion_timestamp
     if request.verb == "create":
         return version.change == facts.ADDED and (
             new is None or not outcome.sent or has_effect_of(version.fullest.content, outcome)
@@ -183,5 +194,5 @@ def _is_effect_of(outcome: Outcome, version: Version) -> bool:
         return False
     if before.fullest.form == facts.REDUCED != version.fullest.form:  # the earlier version may have had it, too
         return False
-    had, has = (has_effect_of(each.fullest.content, outcome) for each in (before, version))
-    return has and not had
+    had_effect = has_effect_of(before.fullest.content, outcome)
+    return has_effect_of(version.fullest.content, outcome) and not had_effect

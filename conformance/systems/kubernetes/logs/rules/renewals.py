@@ -1,7 +1,8 @@
-"""Two leaders, where audit logs have Leases without their bodies, as those of EKS and GKE do.
+"""Checks `one_active_leader` in audit logs that record the updates of Leases without their bodies, as EKS and GKE do.
 
-An accepted update of a Lease tells who holds it, or releases it. So a write of one candidate between two updates by another
-one was made without the Lease.
+leaders.py cannot read the holder there. But a process whose update of a Lease is accepted either holds it or releases it. So a
+write of one candidate between two updates by another one was made without the Lease. The rule groups consecutive updates by
+process, and looks up each write of a candidate among these periods.
 """
 
 from __future__ import annotations
@@ -62,9 +63,9 @@ class Renewals(Candidates):
             else:
                 updates.append(_Updates(identity, request, request))
         for lease, updates in self._updates.items():
-            for each in updates:
-                lines = [Line(request.ended, request.place) for request in (each.first, each.last)]
-                self.tenures.append(Tenure(lease, self._name(each), *lines))
+            for period in updates:
+                lines = [Line(request.ended, request.place) for request in (period.first, period.last)]
+                self.tenures.append(Tenure(lease, self._name(period), *lines))
 
     def changed(self, version: Version, _known: Version | None) -> None:
         if version.write is not None and version.life.resource not in UNGUARDED:
@@ -100,22 +101,23 @@ class Renewals(Candidates):
         )
 
     def _held_by_another(self, role: Role, write: Request) -> _Updates | None:
-        all_ = self._updates.get(role.lease, [])
-        index = bisect_right(all_, write.ended, key=lambda each: each.first.ended) - 1
+        """Return the updates of another process between which a write was certainly made, if there are such."""
+        periods = self._updates.get(role.lease, [])
+        index = bisect_right(periods, write.ended, key=lambda period: period.first.ended) - 1
         if index < 0:
             return None
-        updates = all_[index]
+        updates = periods[index]
         if updates.identity in role.identities:
             self.note_holder(role)
             return None
         if _is_among(write, updates):
             return updates
         # By the clock of another server, the process may already have taken the Lease back.
-        is_next = any(
-            each.identity in role.identities and not self.clocks.precedes(write, each.first, is_trusting=True)
-            for each in all_[index + 1 : index + 2]
+        may_have_reacquired = any(
+            period.identity in role.identities and not self.clocks.precedes(write, period.first, is_trusting=True)
+            for period in periods[index + 1 : index + 2]
         )
-        if is_next:
+        if may_have_reacquired:
             return None
         if not self.clocks.precedes(updates.first, write, is_trusting=True):
             self.note_overlap(write, role.lease, self._name(updates))

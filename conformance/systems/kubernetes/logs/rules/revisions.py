@@ -1,4 +1,9 @@
-"""A revision is one change: of one object, with one content, by one write, at one moment."""
+"""Checks in logs that each resourceVersion stands for exactly one change: one object, one content, one write.
+
+All lines that mention a revision must agree, whether they come from a write, a list, a watch or etcd (`revision_unique`). Two
+writes with one revision that are far apart in time show a restore of etcd without a revision bump (`revision_not_reused`). And
+on one machine's clock, no response may have a revision that only a later write gets (`revisions_follow_time`).
+"""
 
 from __future__ import annotations
 
@@ -50,7 +55,7 @@ class Revisions(Rule):
         first = version.fullest
         if first.content and sighting.content and first.content != sighting.content:
             self._compare(first, sighting)
-        elif "" != version.life.uid != sighting.uid != "":
+        elif version.life.uid and sighting.uid and version.life.uid != sighting.uid:
             self._report(first if first.uid else version.first, sighting, "metadata.uid", version.life.uid, sighting.uid)
 
     def responded(self, outcome: Outcome, _window: Window) -> None:
@@ -58,42 +63,49 @@ class Revisions(Rule):
             self._unlogged.add(outcome.name)
 
     def _compare(self, first: Sighting, second: Sighting) -> None:
-        for found in compare(first.content, first.form, second.content, second.form):
-            if not (find_definition(first) and (values := values_to_explain(first, found))):
-                self._report(first, second, *found.texts)
+        for difference in compare(first.content, first.form, second.content, second.form):
+            if not (find_definition(first) and (values := values_to_explain(first, difference))):
+                self._report(first, second, *difference.texts)
                 return
             if len(self._doubts) < SUSPECTED:
-                self._doubts.setdefault(repr((first.resource, found.path, values)), (first, second, found))
+                self._doubts.setdefault(repr((first.resource, difference.path, values)), (first, second, difference))
             else:
-                self._cannot_tell(first, second, found)
+                self._cannot_tell(first, second, difference)
 
-    def _decide(self, first: Sighting, second: Sighting, found: Difference) -> None:
-        """It is a violation only if the logs have every version of the definition since that of the object."""
+    def _decide(self, first: Sighting, second: Sighting, difference: Difference) -> None:
+        """Decide about a difference in a custom object.
+
+        It is a violation only if no version of its definition explains it, and the logs have all of them since that of the
+        object.
+        """
         history = self.history
         name = find_definition(first)
         known = history.versions(DEFINITIONS, name, 0)
-        whole = [each.fullest.content for each in known if each.is_whole]
-        if any(explains(each, found.path, value) for each in whole for value in values_to_explain(first, found)):
+        whole = [version.fullest.content for version in known if version.is_whole]
+        if any(
+            explains(definition, difference.path, value) for definition in whole for value in values_to_explain(first, difference)
+        ):
             return
         versions, are_all = history.during(DEFINITIONS, name, first.at, history.revision)
         if are_all and versions and history.revision > first.at and len(whole) == len(known) and name not in self._unlogged:
-            self._report(first, second, *found.texts)
+            self._report(first, second, *difference.texts)
         else:
-            self._cannot_tell(first, second, found)
+            self._cannot_tell(first, second, difference)
 
-    def _cannot_tell(self, first: Sighting, second: Sighting, found: Difference) -> None:
+    def _cannot_tell(self, first: Sighting, second: Sighting, difference: Difference) -> None:
         self.findings.obstacles.setdefault(
             property_of(first, second),
-            f"{found.field} of {described(first.resource, first.name)} differs at resourceVersion {first.at}, as after a change "
-            "of its CustomResourceDefinition: only a recorded watch of the definitions has all their versions",
+            f"{difference.field} of {described(first.resource, first.name)} differs at resourceVersion {first.at}, "
+            "as after a change of its CustomResourceDefinition: only a recorded watch of the definitions "
+            "has all their versions",
         )
 
     def shared(self, version: Version, sighting: Sighting) -> None:
         first = version.first
         other = described(sighting.resource, sighting.name)
         # The keys of a lease in etcd expire together.
-        expire = all(each.source == facts.ETCD and each.change == facts.DELETED for each in (first, sighting))
-        if expire or EVENTS in (first.resource, sighting.resource) or self._is_reused(version, sighting):
+        may_have_expired = all(event.source == facts.ETCD and event.change == facts.DELETED for event in (first, sighting))
+        if may_have_expired or EVENTS in (first.resource, sighting.resource) or self._is_reused(version, sighting):
             return
         reason = f"{version.what} and {other} both have resourceVersion {sighting.at}"
         self.violated("revision_unique", reason, (first.place, version.what), (sighting.place, other))
@@ -137,10 +149,8 @@ class Revisions(Rule):
         second = sighting.request
         if first is None or second is None or not (first.is_new and second.is_new):
             return False
-        if (first.actor == facts.NO_ACTOR) != (second.actor == facts.NO_ACTOR) or (first.began, first.ended) == (
-            second.began,
-            second.ended,
-        ):
+        is_in_client_log = (first.actor == facts.NO_ACTOR) != (second.actor == facts.NO_ACTOR)
+        if is_in_client_log or (first.began, first.ended) == (second.began, second.ended):
             return False
         if not self._is_reused(version, sighting):
             reason = f"two writes of {version.what} are accepted, and both get resourceVersion {version.at}"

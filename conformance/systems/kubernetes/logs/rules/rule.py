@@ -1,4 +1,9 @@
-"""What all rules have in common."""
+"""The base class of the rules on logs, with the list of hooks that judge.py calls while it replays the history.
+
+To add a rule, subclass `Rule`, define the hooks that it needs, and list it in __init__.py and its property in
+facts/properties.py. A rule calls `self.checked(id)` whenever it makes a comparison that could fail, and `self.violated(id,
+reason, *lines)` when one does. A property that was never `checked` is not reported as holding.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +20,7 @@ from kubeproof.conformance.systems.kubernetes.logs.history.history import Histor
 
 
 class Agenda:
-    """Checks that wait until the history has passed the end of a request. `next` is the earliest such time."""
+    """A queue of deferred checks, each due when the replay has passed the end of a request. `next` is the earliest such time."""
 
     def __init__(self) -> None:
         self.next = float("inf")
@@ -23,19 +28,20 @@ class Agenda:
         self._numbers = count()
 
     def after(self, request: Request, check: Callable[[], None]) -> None:
-        """Put a check on the agenda."""
+        """Schedule a check for when the replay has passed the end of a request."""
         heappush(self._waiting, (request.ended, next(self._numbers), check))
         self.next = self._waiting[0][0]
 
     def run_until(self, time: float) -> None:
         """Run the checks of the requests that ended before a time."""
         while self._waiting and self._waiting[0][0] < time:
-            heappop(self._waiting)[2]()
+            _, _, check = heappop(self._waiting)
+            check()
         self.next = self._waiting[0][0] if self._waiting else float("inf")
 
 
 class Shared(NamedTuple):
-    """What rules read and add to."""
+    """The state that all rules share."""
 
     history: History
     findings: Findings
@@ -46,18 +52,21 @@ class Shared(NamedTuple):
 
 
 class Rule:
-    """A rule gets what it has methods for, about its `resources` or about all.
+    """A check of the history. It defines any of these hooks, which judge.py finds by name.
 
     - `streamed(stream, type, event)`: each event of a watch, in the order of that watch.
-    - `renewed(renewals)`: the updates of Leases by electors, before all that follows.
-    - `sighted_again(version, sighting)`: a further line with a version. `shared(version, sighting)`: one of another object.
+    - `renewed(renewals)`: the updates of Leases by electors, before all hooks below.
+    - `sighted_again(version, sighting)`: a further line with a known version.
+    - `shared(version, sighting)`: a line that gives another object the same revision.
     - `compared(sighting, request)`: a response that was compared with its request, or that is a Scale.
-    - `overtaken(request, later)`: a response with a version that is not below that of a write which began after it.
+    - `overtaken(request, later)`: a response with a version that is not below that of a write which started after it.
     - `changed(version, known)`: each version, in ascending order, with the last one of that object that has content.
-    - `retired(life)`: an object that may be gone.
+    - `retired(life)`: an object that may be deleted.
     - `listed(listing)`: a list, when the history is at its revision.
     - `responded(outcome, window)`: a response without a version, when the history has passed it.
     - `end()`: after all facts.
+
+    If `resources` is not empty, `changed` and `responded` get only these resources.
     """
 
     resources: ClassVar[tuple[str, ...]] = ()
@@ -67,7 +76,8 @@ class Rule:
     def __init__(self, shared: Shared) -> None:
         self.history, self.findings, self.processes, self.agenda, self.tenures, self.unfenced = shared
         self.clocks = self.history.clocks
-        self.checked, self.violated = self.findings.checked.add, self.findings.violated
+        self.checked = self.findings.checked.add
+        self.violated = self.findings.violated
 
     @property
     def applies(self) -> bool:
@@ -76,6 +86,10 @@ class Rule:
 
 
 def property_of(*sightings: Sighting) -> str:
-    """The property that is violated if sightings of one version disagree: that of the source which only repeats the store."""
-    sources = {each.source for each in sightings}
-    return "list_consistent" if LIST in sources else "watch_reliable" if sources & {WATCH, ETCD} else "revision_unique"
+    """Return the property that is violated if sightings of one version disagree. A list or a watch is blamed before the store."""
+    sources = {sighting.source for sighting in sightings}
+    if LIST in sources:
+        return "list_consistent"
+    if sources & {WATCH, ETCD}:
+        return "watch_reliable"
+    return "revision_unique"

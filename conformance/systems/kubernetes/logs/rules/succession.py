@@ -1,4 +1,10 @@
-"""A version follows from the previous one: preconditions were met, metadata goes forward, and reads move on."""
+"""Checks each version of an object in logs against its previous one. These are the core guarantees of the API's storage.
+
+- A write with a resourceVersion or a UID as precondition has met it, so no update is lost.
+- No consistent read or list has returned the previous version after this one was committed.
+- A deleted object does not change again, and a name is created only while it is free.
+- UID and creationTimestamp stay, a deletionTimestamp is not removed, and the generation does not fall.
+"""
 
 from __future__ import annotations
 
@@ -90,7 +96,7 @@ class Succession(Rule):
         )
 
     def _check_read(self, read: Request, old: Version, new: Version) -> None:
-        """A read of the latest state has returned a version that another one has followed."""
+        """Check that a consistent read which has returned the `old` version did not start after the `new` one was committed."""
         window = self.history.window(read)._replace(before=None)
         if window.after is None or window.after.at < new.at:
             return
@@ -106,7 +112,7 @@ class Succession(Rule):
         )
 
     def _check_creation(self, version: Version, before: Version) -> None:
-        """A name is created only while it is free, and only a creation gives it to another object."""
+        """Check that a name is created only while it is free, and that only a creation gives it to another object."""
         if before.change == facts.DELETED:
             self.checked("no_change_after_delete")
         lines = (
@@ -129,30 +135,22 @@ class Succession(Rule):
         self.violated(property_, reason, *lines, is_certain=self.history.has_lost_nothing)
 
     def _check_metadata(self, version: Version, known: Version, old: Metadata, new: Metadata) -> None:
-        for field, was, now, is_wrong in (
-            ("generation", old.generation, new.generation, new.generation < old.generation),
-            (
-                "creationTimestamp",
-                old.creation_timestamp,
-                new.creation_timestamp,
-                old.creation_timestamp != new.creation_timestamp,
-            ),
-            # A second deletion with a shorter grace period moves the time.
-            (
-                "deletionTimestamp",
-                old.deletion_timestamp,
-                new.deletion_timestamp,
-                bool(old.deletion_timestamp) > bool(new.deletion_timestamp),
-            ),
-        ):
-            if is_wrong:
-                self.violated(
-                    "metadata_never_goes_back",
-                    f"the {field} of {version.what} changes from {was or 'none'} to {now or 'none'}",
-                    (known.place, f"it is {was or 'absent'} at resourceVersion {known.at}"),
-                    (version.place, f"it is {now or 'absent'} at resourceVersion {version.at}"),
-                    is_certain=self.history.has_lost_nothing,
-                )
+        if new.generation < old.generation:
+            self._report_metadata(version, known, "generation", old.generation, new.generation)
+        if old.creation_timestamp != new.creation_timestamp:
+            self._report_metadata(version, known, "creationTimestamp", old.creation_timestamp, new.creation_timestamp)
+        # A second deletion with a shorter grace period moves the time, so only its removal is wrong.
+        if old.deletion_timestamp and not new.deletion_timestamp:
+            self._report_metadata(version, known, "deletionTimestamp", old.deletion_timestamp, new.deletion_timestamp)
+
+    def _report_metadata(self, version: Version, known: Version, field: str, old: object, new: object) -> None:
+        self.violated(
+            "metadata_never_goes_back",
+            f"the {field} of {version.what} changes from {old or 'none'} to {new or 'none'}",
+            (known.place, f"it is {old or 'absent'} at resourceVersion {known.at}"),
+            (version.place, f"it is {new or 'absent'} at resourceVersion {version.at}"),
+            is_certain=self.history.has_lost_nothing,
+        )
 
 
 def _was(version: Version) -> str:

@@ -1,4 +1,11 @@
-"""The scripts that ship, by name."""
+"""The scripts that ship: test cases for impl/'s components, in the language of ../script.py.
+
+Each module covers one part of the control plane, and lists in its SCRIPTS the functions that build its scripts. Here they are
+registered by name, with hyphens for underscores, which is the option `script` of the system `scripted`. Every script that runs
+a component also gets the rule against lost wake-ups.
+
+In the lists of actions, `*(a, b)` only groups related steps on a line.
+"""
 
 from collections.abc import Callable
 from functools import partial
@@ -38,7 +45,7 @@ MODULES = (
 
 
 def _with_resyncs(make: Callable[[], Script]) -> Script:
-    """Return a script with the rule that all processes must keep."""
+    """Build a script, and add the rule `resync_changes_nothing` if it runs any component."""
 
     def add(script: Script) -> Script:
         return script._replace(rules=[*script.rules, resync_changes_nothing], fixed=script.fixed and add(script.fixed))

@@ -1,4 +1,8 @@
-"""Users whose requests meet in the API server, between its reads and its compare-and-swap."""
+"""Scripts that test the API server under concurrent requests: updates, subresources, quotas, cluster IPs and admission.
+
+Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/api.py. Most pair a request with a `racing`
+one, which the explorer also sends at each point between the first request's read and its compare-and-swap.
+"""
 
 from __future__ import annotations
 
@@ -61,12 +65,10 @@ def updates() -> Script:
         patch(CONFIG_MAPS, "map", metadata=named(CONFIG_MAPS, "map", "resourceVersion"), data={"a": "4"}),
         delete(CONFIG_MAPS, "map", preconditions=named(CONFIG_MAPS, "map", "resourceVersion")),
     )
-    actions = [
-        *(
-            action
-            for number, change in enumerate(changes)
-            for action in (change, racing(label(CONFIG_MAPS, "map", f"l{number}")))
-        ),
+    actions: list[Send] = []
+    for number, change in enumerate(changes):
+        actions += [change, racing(label(CONFIG_MAPS, "map", f"l{number}"))]
+    actions += [
         *(new, racing(new)),
         *(patch(CONFIG_MAPS, "map", metadata=named(CONFIG_MAPS, "map", "uid"), data={"a": "5"}), racing(*again)),
         *(delete(CONFIG_MAPS, "map", preconditions=named(CONFIG_MAPS, "map", "uid")), racing(*again), new),

@@ -1,4 +1,8 @@
-"""ReplicaSets whose autoscalers follow a load, which annotations report."""
+"""Scripts that test the HorizontalPodAutoscaler controller with a ReplicaSet under changing load.
+
+There is no metrics server: a script reports the load by writing an annotation such as `cpu=900m,requests=50` to a pod or to the
+autoscaler. Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/autoscalers.py.
+"""
 
 from __future__ import annotations
 
@@ -105,9 +109,9 @@ def autoscaling_by_pods() -> Script:
         return together(*(_load(f"requests={usage}", PODS, nth_pod(number)) for number, usage in enumerate(usages)))
 
     running = together(*(report(nth_pod(number)) for number in range(3)))
-    at_once = _behavior("scaleDown", 0, "Max", ("Pods", 9, 15))
+    no_window = _behavior("scaleDown", 0, "Max", ("Pods", 9, 15))
     actions = (
-        at_once,
+        no_window,
         running,
         loads(15, 15),
         Wait(15),

@@ -1,4 +1,9 @@
-"""A scheduler whose cache, queue and reservations must follow a cluster that keeps changing."""
+"""Scripts that test the scheduler's bookkeeping (cache, queue and assumed pods) in a cluster that keeps changing.
+
+A scheduler that misses one update binds a pod wrongly, or leaves it pending forever. The two `churn` scripts apply 80 seeded
+random changes to pods and nodes. The others aim at particular cases, such as deletions that a broken watch has missed. Each
+function in SCRIPTS builds one test case (../script.py) for the rules of rules/placement.py.
+"""
 
 from __future__ import annotations
 
@@ -48,10 +53,10 @@ TAINT = {"key": "x", "effect": "NoSchedule"}
 SELECTED_NODE = "volume.kubernetes.io/selected-node"
 
 
-def _bind(name: str, its_volume: str) -> Send:
+def _bind(name: str, volume_name: str) -> Send:
     """Return what the volume controller writes when a claim gets its volume."""
     completed = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
-    return patch(PERSISTENT_VOLUME_CLAIMS, name, metadata=completed, spec={"volumeName": its_volume})
+    return patch(PERSISTENT_VOLUME_CLAIMS, name, metadata=completed, spec={"volumeName": volume_name})
 
 
 def _demands(random: Random) -> list[Object]:
@@ -122,7 +127,7 @@ def _changes(count: int, classes: Sequence[str]) -> Iterator[Send]:
 
 
 def _without_lag(rule: Rule) -> Rule:
-    """Return a rule for scripts without faults, in which the scheduler has observed all that the user has done."""
+    """Return a stricter rule for scripts without faults, which assumes that the scheduler has observed all that the user did."""
 
     def holds(cause: object, history: History) -> Finding:
         last = max(number for number, write in enumerate(history.writes, 1) if write.actor == "user")

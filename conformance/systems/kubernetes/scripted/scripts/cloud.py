@@ -1,4 +1,9 @@
-"""The controllers of a cloud, whose passes are interrupted between any two calls."""
+"""Scripts that test the cloud controllers (load balancers, routes, nodes and disks) against the simulated cloud.
+
+Each call to the cloud is a step of its own, so the explorer can inject a crash, an error or a user's request between any two
+calls. Some scripts also make the cloud slow, or have it refuse calls. Each function in SCRIPTS builds one test case
+(../script.py), mostly for the rules of rules/cloud.py.
+"""
 
 from __future__ import annotations
 
@@ -87,19 +92,19 @@ def balancers() -> Script:
     plain = patch(SERVICES, "web", spec={"type": "ClusterIP"})
     actions = _service("brief"), racing(delete(SERVICES, "brief")), _service("web"), node("b"), Converge(6), plain, Converge(6)
     rules = cloud.balancers_have_a_service, cloud.services_have_their_balancer
-    return Script(rules, [node("a")], actions, cloud_controllers=lambda its: [services.controller(its)])
+    return Script(rules, [node("a")], actions, cloud_controllers=lambda provider: [services.controller(provider)])
 
 
-def _route_controllers(its: Cloud) -> list[Controller]:
-    return [route_controller.controller(its, 10, "10.0.0.0/16", AS_RELEASED)]
+def _route_controllers(provider: Cloud) -> list[Controller]:
+    return [route_controller.controller(provider, 10, "10.0.0.0/16", AS_RELEASED)]
 
 
 def routes() -> Script:
     """A node joins just as its old route is looked at, and another leaves. The cloud has a route that is not for pods."""
-    found = Route("10.0.2.0/24", "b", "old"), Route("192.168.0.0/24", "gateway", "foreign")
+    new_routes = Route("10.0.2.0/24", "b", "old"), Route("192.168.0.0/24", "gateway", "foreign")
     setup = node("a", podCIDR="10.0.1.0/24"), Wait(10), node("c", podCIDR="10.0.3.0/24")
     actions = [
-        *(cloud_has("an administrator replaces all routes", routes=found), node("b", podCIDR="10.0.2.0/24"), Wait(10)),
+        *(cloud_has("an administrator replaces all routes", routes=new_routes), node("b", podCIDR="10.0.2.0/24"), Wait(10)),
         *(delete(NODES, "a"), Converge(20)),
     ]
     rules = cloud.routes_stay, cloud.available_networks_have_routes
@@ -107,21 +112,21 @@ def routes() -> Script:
 
 
 def instances() -> Script:
-    """Nodes are not ready, whose instances run, are shut down, are new, or are gone. One of the last is replaced."""
-    found = Instance("running", "demo://running"), Instance("stopped", "demo://stopped", is_shut_down=True)
+    """Nodes become unready whose instances are running, shut down, new or deleted. The node of the deleted one is replaced."""
+    existing = Instance("running", "demo://running"), Instance("stopped", "demo://stopped", is_shut_down=True)
     new = node("new", taints=[UNINITIALIZED])
     names = "running", "stopped", "gone", "ready"
     setup = (
-        cloud_has("the cloud has two instances", instances=found),
+        cloud_has("the cloud has two instances", instances=existing),
         new,
         *(node(name, providerID=f"demo://{name}") for name in names),
     )
     fail = together(*(report_node(name, "Unknown") for name in ("new", *names[:3])))
     actions = fail, Wait(5), racing(delete(NODES, "gone"), node("gone", providerID="demo://gone")), Wait(5)
     rules = cloud.nodes_with_instances_stay, cloud.uninitialized_nodes_stay
-    fixed = Script(rules, setup, actions, cloud_controllers=lambda its: [node_lifecycle.controller(its, 5)])
+    fixed = Script(rules, setup, actions, cloud_controllers=lambda provider: [node_lifecycle.controller(provider, 5)])
     hazards = cloud.nodes_with_instances_stay, cloud.uninitialized_nodes_stay
-    return fixed.as_released(hazards, cloud_controllers=lambda its: [node_lifecycle.controller(its, 5, AS_RELEASED)])
+    return fixed.as_released(hazards, cloud_controllers=lambda provider: [node_lifecycle.controller(provider, 5, AS_RELEASED)])
 
 
 def disks() -> Script:
@@ -150,7 +155,7 @@ def disks() -> Script:
 
 
 def provisioning() -> Script:
-    """Disks are provisioned at once or for a pod, in zones that their classes allow. They grow, and their claims are deleted."""
+    """Disks are provisioned immediately or for a pod, in the zones of their classes. They grow, and their claims are deleted."""
 
     def class_(name: str, driver: str = DRIVER, **fields: Any) -> Send:
         return create(STORAGE_CLASSES, name, provisioner=driver, allowVolumeExpansion=True, **fields)
@@ -183,7 +188,7 @@ def provisioning() -> Script:
     attachment = {"attacher": DRIVER, "nodeName": "a", "source": {"persistentVolumeName": disk_of("attached")}}
     actions = [
         together(
-            *(claim(name, "2Gi", storageClassName=its) for name, its in classes.items()),
+            *(claim(name, "2Gi", storageClassName=class_name) for name, class_name in classes.items()),
             claim("shared", mode="ReadWriteMany", storageClassName="brief"),
         ),
         pod("db", nodeSelector={ZONE: "one"}, volumes=uses("late", "later")),
@@ -229,12 +234,16 @@ def refused_balancers() -> Script:
         *(_cloud_refuses(), Wait(60), patch(SERVICES, "web", metadata={"finalizers": None}), Converge(1)),
     ]
     rules = what_is_foreign_stays, cloud.balancers_have_a_service, cloud.services_have_their_balancer
-    return Script(rules, setup, actions, cloud_controllers=lambda its: [services.controller(its)])
+    return Script(rules, setup, actions, cloud_controllers=lambda provider: [services.controller(provider)])
 
 
 def refused_routes() -> Script:
     """Routes are refused or slow, nodes cannot be read or are observed late, and a node returns without its range."""
-    found = Route("10.0.2.0/24", "b", "old"), Route("10.0.9.0/24", "plain", "old"), Route("192.168.0.0/24", "gateway", "foreign")
+    new_routes = (
+        Route("10.0.2.0/24", "b", "old"),
+        Route("10.0.9.0/24", "plain", "old"),
+        Route("192.168.0.0/24", "gateway", "foreign"),
+    )
     actions = [
         _cloud_refuses("CreateRoute"),
         node("a", podCIDR="10.0.1.0/24"),
@@ -248,7 +257,7 @@ def refused_routes() -> Script:
         Delay(["nodes"]),
         Fail("GET", "nodes"),
         node("b", podCIDR="10.0.2.0/24"),
-        *(cloud_has("an administrator replaces all routes", routes=found), Wait(10), Converge(20)),
+        *(cloud_has("an administrator replaces all routes", routes=new_routes), Wait(10), Converge(20)),
         _cloud_refuses("ListRoutes"),
         delete(NODES, "a"),
         node("c", podCIDR="10.0.1.0/24"),
@@ -262,10 +271,12 @@ def refused_routes() -> Script:
 
 def joining_instances() -> Script:
     """Nodes with a user's taint and label join while the cloud refuses or lacks their instances. Then instances stop and go."""
-    own = {"key": "example.com/dedicated", "effect": "NoSchedule"}
+    user_taint = {"key": "example.com/dedicated", "effect": "NoSchedule"}
     running = Instance("a", "demo://a", zone="one", address="10.1.0.1"), Instance("b", "demo://b", zone="two")
     stopped = running[0]._replace(is_shut_down=True), running[1], Instance("vm", "demo://renamed")
-    joins = [node(name, {"example.com/pool": "x", ZONE: "stale"}, taints=[own, UNINITIALIZED]) for name in ("a", "b", "early")]
+    joins = [
+        node(name, {"example.com/pool": "x", ZONE: "stale"}, taints=[user_taint, UNINITIALIZED]) for name in ("a", "b", "early")
+    ]
     fail = [report_node(name, "Unknown") for name in ("a", "b", "early", "renamed", "gone")]
     actions = [
         cloud_has("the cloud has two instances", instances=running),
@@ -287,8 +298,8 @@ def joining_instances() -> Script:
         cloud.stopped_instances_have_a_taint,
     )
 
-    def controllers(bugs: Bugs, its: Cloud) -> list[Controller]:
-        return [*node_controller.controllers(its, 300), node_lifecycle.controller(its, 5, bugs)]
+    def controllers(bugs: Bugs, provider: Cloud) -> list[Controller]:
+        return [*node_controller.controllers(provider, 300), node_lifecycle.controller(provider, 5, bugs)]
 
     fixed = Script(rules, [], actions, cloud_controllers=partial(controllers, NO_BUGS))
     return fixed.as_released([cloud.uninitialized_nodes_stay], cloud_controllers=partial(controllers, AS_RELEASED))
