@@ -1,4 +1,9 @@
-"""The campaign of a controller manager or scheduler: that of an operator, with other oracles and with known hazards."""
+"""The fault-injection campaign of `kubeproof conform`, for a real controller manager or scheduler.
+
+It schedules tests like an operator's campaign (operators/campaign.py), but does not learn expected states: the oracles of
+tester.py decide. Released Kubernetes is known to violate some properties under certain faults. These *hazards* are listed in
+hazards.yaml and in the plans, and do not fail a test unless the user passes `--forbid`.
+"""
 
 from __future__ import annotations
 
@@ -73,20 +78,24 @@ class ComponentCampaign(Campaign):
         findings = [] if is_starved(record) else list_findings(record, outcome.broken)
         faults = happened(record)
         if faults:
-            findings = [each for each in findings if each.id not in self._find_ids_without_faults()]
-        known = [each for each in findings if each.property in self.hazards and self.hazards[each.property].is_expected(faults)]
-        accepted = [each for each in findings if each.id in self.plan.accepted]
+            findings = [finding for finding in findings if finding.id not in self._find_ids_without_faults()]
+        known = [
+            finding
+            for finding in findings
+            if finding.property in self.hazards and self.hazards[finding.property].is_expected(faults)
+        ]
+        accepted = [finding for finding in findings if finding.id in self.plan.accepted]
         passed = Pass(
-            accepted=[(each.id, each.effect) for each in accepted],
+            accepted=[(finding.id, finding.effect) for finding in accepted],
             followers=outcome.followers,
-            hazards=[each.property for each in known],
+            hazards=[finding.property for finding in known],
         )
-        return [each for each in findings if each not in known and each not in accepted], passed
+        return [finding for finding in findings if finding not in known and finding not in accepted], passed
 
     def _find_ids_without_faults(self) -> set[str]:
-        """What fails without any fault is reported once, and not for each test."""
-        entries = [each for each in self.ledger.having(Status.CONFIRMED) if not each.case.faults]
-        return {finding.id for each in entries if each.failure for finding in each.failure.findings}
+        """Return the ids of the findings that occur without any fault. They are reported once, and not for each test."""
+        entries = [entry for entry in self.ledger.having(Status.CONFIRMED) if not entry.case.faults]
+        return {finding.id for entry in entries if entry.failure for finding in entry.failure.findings}
 
     def _spoils_tests(self, finding: Finding) -> bool:  # noqa: ARG002
         return False

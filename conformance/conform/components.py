@@ -1,4 +1,9 @@
-"""The components that can be checked: the plans that ship for each, and the command with which the harness starts it."""
+"""How `kubeproof conform` finds and starts kube-controller-manager or kube-scheduler, and which plans ship for each.
+
+The user gives at most a command, and `add_flags` adapts it to the harness. It confines the component to the test's cluster,
+enables only the controllers that the plan is about, lifts the rate limit, and adjusts timers so that tests are fast and do not
+depend on the machine's load.
+"""
 
 from __future__ import annotations
 
@@ -93,7 +98,7 @@ def get_batching_s(replaces: Sequence[str]) -> float:
 
 def find_version(record: Record) -> str | None:
     """Return the version that the component has logged in a test."""
-    lines = [each.text for each in record.timeline if each.kind == "log"]
+    lines = [entry.text for entry in record.timeline if entry.kind == "log"]
     return next((found[1] for found in map(VERSION.search, lines) if found), None)
 
 

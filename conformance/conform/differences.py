@@ -1,6 +1,10 @@
-"""How the writes of a real component differ from those of the reference, in the same plan and under the same faults.
+"""Diffs the writes of a real component against those of the reference, for the same plan and the same faults.
 
-Only what is written counts, not in which order or in which step: controllers work concurrently, and some wait for timers.
+`kubeproof conform` reports the result as sentences such as "only the component deletes pod web-*". They show where the
+reference does not model the real component.
+
+Controllers work concurrently and some wait for timers, so order and steps are ignored. Each run is reduced to a multiset of
+*acts* (creates, deletes, binds, changes a field) and the final statuses, with normalised names.
 """
 
 from __future__ import annotations
@@ -42,9 +46,12 @@ class _Writes(NamedTuple):
 
 def differences(real: Record, reference: Record, setup: Mapping[Key, Object]) -> list[str]:
     """Return a sentence for each difference, first those of the acts. Equal differences in other tests have equal sentences."""
-    ours = _summarize(real, setup)
-    theirs = _summarize(reference, setup)
-    return [*_compare_acts(ours.acts, theirs.acts), *_compare_statuses(ours.statuses, theirs.statuses)]
+    real_writes = _summarize(real, setup)
+    reference_writes = _summarize(reference, setup)
+    return [
+        *_compare_acts(real_writes.acts, reference_writes.acts),
+        *_compare_statuses(real_writes.statuses, reference_writes.statuses),
+    ]
 
 
 def _compare_acts(real: Counter[_Act], reference: Counter[_Act]) -> Iterator[str]:
@@ -59,7 +66,7 @@ def _compare_acts(real: Counter[_Act], reference: Counter[_Act]) -> Iterator[str
 
 
 def _compare_statuses(real: Mapping[str, Statuses], reference: Mapping[str, Statuses]) -> Iterator[str]:
-    """The states in between depend on which events were batched, so only the last one is compared."""
+    """Compare the final statuses. Those in between depend on which events were batched."""
     for target in sorted(real.keys() & reference.keys()):
         paths = {path for (path, _), _ in real[target].items() ^ reference[target].items()}
         if paths:
@@ -111,7 +118,7 @@ def _name_field(path: Path) -> str:
 
 
 def _mask_minutes(name: str) -> str:
-    """The name of a CronJob's Job ends with its scheduled time in minutes."""
+    """Mask the scheduled time, in minutes, with which the name of a CronJob's Job ends."""
     return re.sub(r"-\d{8}\b", "-*", name)
 
 
@@ -128,7 +135,7 @@ def _find_verb(write: RecordedWrite) -> str:
 
 
 def _name_target(write: RecordedWrite, name: str) -> str:
-    """A scheduler may choose any of several pods with the same priority, to bind or to preempt, as it may choose any node."""
+    """Name the object of a write. A scheduler may bind or preempt any pod of equal priority, so only that identifies it."""
     if write.controller == SCHEDULER and write.key.resource == "pods":
         return f"a pod with priority {subject_of(write)['spec'].get('priority', 0)}"
     return _mask_minutes(name)
@@ -139,5 +146,5 @@ def _filter(fields: Fields) -> Fields:
 
 
 def _keep_status(fields: Fields) -> Fields:
-    """A count of 0 may be written or omitted."""
+    """Return the fields of the status, except zero and empty ones, which may be written or omitted."""
     return {path[1:]: value for path, value in fields.items() if path[0] == "status" and value not in (0, "{}")}

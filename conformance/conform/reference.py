@@ -1,4 +1,9 @@
-"""The reference's controllers or scheduler in the place of a real component, so that both can be given the same faults."""
+"""Configures the reference as the twin of a real controller manager or scheduler, for `kubeproof conform`.
+
+tester.py repeats each test on the reference, under the same faults, and compares the two. For a fair comparison, the twin runs
+the same controllers, with the same node timers, the same kind of initial list and the nearest release. The result is a
+pseudo-command, which the harness runs in its own process (operators/harness/in_process.py).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""The work of one worker: runs a test on the real component and on the reference, and applies the oracles."""
+"""The worker side of `kubeproof conform`: runs one test on the real component, then on the reference, and compares them.
+
+Each run is checked against the plan's invariants, the rules of Kubernetes and the formal specifications (specifications/).
+Unlike for an operator, the final state need not equal that of a fault-free run, since several outcomes can be correct. The
+comparison says whether both runs have the same verdict, and how their writes differ (differences.py).
+"""
 
 from __future__ import annotations
 
@@ -35,17 +40,17 @@ class ComponentTester(Tester):
 
     def _run(self, command: tuple[str, ...], task: Task) -> Outcome:
         harness = self._get_harness()
-        judge = _Judge(self.invariants, harness.objects, task)
-        record = harness.run(task.test, judge, command)
-        judge.check_states(record)
+        monitor = _Judge(self.invariants, harness.objects, task)
+        record = harness.run(task.test, monitor, command)
+        monitor.check_states(record)
         refinement = check_refinement(harness.objects, record.writes, self.operator.replaces)
         record = record._replace(
-            timeline=tuple(merge(judge.violations, record.timeline, key=lambda each: each.position)),
+            timeline=tuple(merge(monitor.violations, record.timeline, key=lambda entry: entry.position)),
             checked_rules=record.checked_rules | refinement.checked,
             unchecked_rules={**record.unchecked_rules, **refinement.unchecked},
             violated_rules={**record.violated_rules, **refinement.violated},
         )
-        return Outcome(record, judge.broken)
+        return Outcome(record, monitor.broken)
 
     def _compare(self, task: Task, real: Outcome) -> Comparison | None:
         """Run the test on the reference. Returns None if that has no write at which the fault happens."""
@@ -54,11 +59,12 @@ class ComponentTester(Tester):
         twin = self._run(command, task._replace(test=task.test._replace(startup=frozenset())))
         if happened(twin.record) != task.test.faults:
             return None
-        violated, of_twin = ({finding.property for finding in list_findings(each.record, each.broken)} for each in (real, twin))
-        found = [f"only the component violates {name}" for name in sorted(violated - of_twin)]
-        found += [f"only the reference violates {name}" for name in sorted(of_twin - violated)]
+        violated = {finding.property for finding in list_findings(real.record, real.broken)}
+        twin_violated = {finding.property for finding in list_findings(twin.record, twin.broken)}
+        found = [f"only the component violates {name}" for name in sorted(violated - twin_violated)]
+        found += [f"only the reference violates {name}" for name in sorted(twin_violated - violated)]
         found += differences(real.record, twin.record, self._get_harness().objects)
-        return Comparison(bool(violated) == bool(of_twin), found)
+        return Comparison(bool(violated) == bool(twin_violated), found)
 
 
 class _Judge(InvariantJudge):
@@ -83,7 +89,7 @@ class _Judge(InvariantJudge):
             return False
         if step == 0:
             return True
-        has_goal = any(each.is_eventual for each in self._invariants)
+        has_goal = any(candidate.is_eventual for candidate in self._invariants)
         if not has_goal or step in self._task.waits or self.unmet(step, state):
             return None
         return True

@@ -1,7 +1,11 @@
-"""Takes the steps of a counterexample in a real cluster, once.
+"""One attempt of `kubeproof replay --real`: drives a real cluster through the steps of a counterexample.
 
-A component observes events only before a step of its own, and each of its writes waits until the Run has it. No kubelet runs:
-the writes of kubelets and users are sent as the Run has them.
+The controller managers and schedulers are real processes, and decide their own writes. The attempt only controls the timing,
+through their gates (gate.py): a component receives watch events only before a step of its own, and each of its writes is held
+until the trace reaches it. Faults are real, too: processes are paused or killed, and etcd is restored from a backup.
+
+No kubelet runs, so the writes of kubelets and users are sent directly from the trace. The result is an `Observation`, on which
+hazards.py decides the property.
 """
 
 from __future__ import annotations
@@ -65,7 +69,7 @@ def find_obstacle(steps: list[RecordedStep]) -> str | None:
 
 
 def _starts_stale_scheduler(step: RecordedStep) -> bool:
-    """A new scheduler has a binding in flight at its takeover only if it has listed from an API server that lags."""
+    """Whether a new scheduler has a binding in flight at its takeover, which means that it has listed from a lagging server."""
     takeover = step.data.takeover
     if takeover is None or takeover.lease != syncs.SCHEDULER or takeover.new == takeover.old:
         return False
@@ -119,8 +123,8 @@ class Attempt:
         """Take all steps, and return what has happened. If the hazard `is_lasting`, the leaders get time to repair it."""
         self._client.clear()
         objects = self._steps[0].data.objects
-        self._writes.create_objects([self._schedule.apply(each) if each["kind"] == "CronJob" else each for each in objects])
-        self._heartbeats.connected = {fields.name(each) for each in objects if each["kind"] == "Node"}
+        self._writes.create_objects([self._schedule.apply(value) if value["kind"] == "CronJob" else value for value in objects])
+        self._heartbeats.connected = {fields.name(value) for value in objects if value["kind"] == "Node"}
         for lease in dict.fromkeys(self._list_leases()):
             self._writes.settle(self._start(f"{lease}-0"))
         for number, step in enumerate(self._steps, 1):
@@ -163,7 +167,7 @@ class Attempt:
         writes = [request for step in self._steps for request in step.writes]
         # The ReplicaSet controller is needed to find active leaders.
         controllers = {
-            CONTROLLERS[name] for name in ("replicasets", *(each.controller for each in writes)) if name in CONTROLLERS
+            CONTROLLERS[name] for name in ("replicasets", *(write.controller for write in writes)) if name in CONTROLLERS
         }
         stale = [cache for step in self._steps for cache in step.data.stale if cache.holder == process]
         self._kill(process)
@@ -204,7 +208,7 @@ class Attempt:
         self._update_containers(step.data.containers)
 
     def _freeze(self, step: Step) -> None:
-        """Keep the writes of this step and of later ones from those who are stale after it."""
+        """Withhold the writes of this and later steps from each cache or backup that the trace has as stale after it."""
         for cache in step.stale:
             if cache.holder == BACKUP and not self._has_backup:
                 self._plane.back_up()
@@ -214,13 +218,15 @@ class Attempt:
                 self._components[cache.holder].frozen.setdefault(cache.collection, revision)
 
     def _thaw(self, step: Step) -> None:
+        """Let the caches that are no longer stale receive events again."""
         stale = {(cache.holder, cache.collection) for cache in step.stale}
         self._has_backup = (BACKUP, "") in stale
         for process, component in self._components.items():
             component.frozen = {name: revision for name, revision in component.frozen.items() if (process, name) in stale}
 
     def _write(self, request: Request, *, is_delayed: bool) -> None:
-        held = next((each for each in self._in_flight if is_delayed and _identify(each[0]) == _identify(request)), None)
+        """Bring about one write of the trace: a delayed one, one of a user or kubelet, or the next one of a component."""
+        held = next((pending for pending in self._in_flight if is_delayed and _identify(pending[0]) == _identify(request)), None)
         if held is not None:
             self._in_flight.remove(held)
             self._writes.deliver(request, held[1])
@@ -231,6 +237,7 @@ class Attempt:
         elif request.changed or request.code is not None:
             self._writes.deliver(request, self._wait_for_write(request))
         else:
+            # The write has neither an effect nor a response yet: its sender gets no response, and it may arrive later.
             write = self._wait_for_write(request)
             write.responses.put(NO_RESPONSE)
             self._in_flight.append((request, write))
@@ -248,15 +255,16 @@ class Attempt:
         return self._writes.wait_for_write(component, account, request)
 
     def _prefer(self, node: str) -> None:
-        for each in self._client.require("GET", NODES.everywhere)["items"]:
-            labels = {PREFERRED: "" if fields.name(each) == node else None}
-            self._client.require("PATCH", NODES.path("", fields.name(each)), {"metadata": {"labels": labels}}, MERGE_PATCH)
+        """Label one node as preferred, so that the real scheduler chooses the same one as the trace."""
+        for candidate in self._client.require("GET", NODES.everywhere)["items"]:
+            labels = {PREFERRED: "" if fields.name(candidate) == node else None}
+            self._client.require("PATCH", NODES.path("", fields.name(candidate)), {"metadata": {"labels": labels}}, MERGE_PATCH)
 
     def _hold_in_flight(self, step: RecordedStep, later: list[RecordedStep]) -> None:
         """Keep the first delayed write of each sync. Its sender waits for the response before it sends the next one."""
         delayed = {_identify(request) for request in step.data.in_flight}
-        self._in_flight = [each for each in self._in_flight if _identify(each[0]) in delayed]
-        arrivals = [request for each in later if each.action == ARRIVE for request in each.writes]
+        self._in_flight = [pending for pending in self._in_flight if _identify(pending[0]) in delayed]
+        arrivals = [request for later_step in later if later_step.action == ARRIVE for request in later_step.writes]
         for arrival in arrivals:
             is_waiting = any(_identify(request)[:2] == _identify(arrival)[:2] for request, _ in self._in_flight)
             if _identify(arrival) in delayed and not is_waiting and arrival.sender in self._components:
@@ -276,17 +284,21 @@ class Attempt:
         self._plane.start_server(self._limits)
 
     def _restore(self) -> None:
+        """Let etcd lose its quorum, restore the backup, note which objects were lost, and restart the leaders."""
         self._require_writes()
         if not self._has_backup:
             self._plane.back_up()
         before = {get_path(value): value for value in self._client.list_objects()}
         self._plane.lose_quorum()
-        self._probe(f"while {sum(each.runs for each in self._plane.members)} of {len(self._plane.members)} members of etcd ran")
+        self._probe(
+            f"while {sum(member.runs for member in self._plane.members)} of {len(self._plane.members)} members of etcd ran"
+        )
         self._kill_all()
         self._plane.restore(self._limits)
         after = {get_path(value): value for value in self._client.list_objects()}
         for path, value in (after | before).items():
-            old, new = (each.get(path) for each in (before, after))
+            old = before.get(path)
+            new = after.get(path)
             if fields.at(old, "metadata", "uid") != fields.at(new, "metadata", "uid") or is_step(old, new):
                 self._observed.lost.append(value)
         for process in self._leaders.copy().values():
@@ -302,13 +314,13 @@ class Attempt:
 
     def _update_containers(self, containers: list[Containers]) -> None:
         """Note what runs. A kubelet starts containers only for a pod that the API server has on its node."""
-        real = [Containers(*self._writes.names.to_real([each.pod, each.uid, each.node])) for each in containers]
+        real = [Containers(*self._writes.names.to_real([entry.pod, entry.uid, entry.node])) for entry in containers]
         for started in real:
             if started in self._observed.containers:
                 continue
             pod = self._client.find(PODS.path(DEFAULT, started.pod))
             versions = [*filter(None, [pod]), *self._observed.list_versions("Pod")]
-            if not any((fields.uid(each), fields.node_of(each)) == (started.uid, started.node) for each in versions):
+            if not any((fields.uid(version), fields.node_of(version)) == (started.uid, started.node) for version in versions):
                 raise Refuted(f"pod {started.pod} was never bound to {started.node}, where its containers run")
         self._observed.containers = real
 

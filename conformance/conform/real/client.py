@@ -1,4 +1,9 @@
-"""The administrator's requests to the API server."""
+"""The administrator's client of the real kube-apiserver in `kubeproof replay --real`.
+
+The replay uses it to send writes, to inspect the resulting objects, to probe for outages, and to empty the cluster between
+attempts. It talks to the server directly, without a gate. An unexpected failure says nothing about the hazard, so it ends the
+attempt as `Inconclusive`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""gRPC on a port."""
+"""Creates the gRPC server of `kubeproof serve --etcd`, with etcd's limits on message sizes and keepalive pings.
+
+Binding and starting are separate steps, because a member must know its URL, which may have any free port, before its service
+(service.py) can be built.
+"""
 
 from __future__ import annotations
 
@@ -36,6 +40,6 @@ def listen(address: str, port: int, tls: Tls | None = None) -> tuple[grpc.aio.Se
 
 
 async def start(server: grpc.aio.Server, service: Service) -> None:
-    """Begin to serve."""
+    """Register etcd's services, and start serving."""
     server.add_generic_rpc_handlers(service.handlers())
     await server.start()

@@ -1,4 +1,9 @@
-"""A cluster of one member in real time: it answers clients and watches as soon as it can."""
+"""The single-member backend of `kubeproof serve --etcd`: the reference's etcd, driven by asyncio and a real clock.
+
+The reference member (impl/etcd) is a state machine without I/O. `RunningMember` bootstraps it as its own leader, runs it to
+completion after each request or tick, and hands the responses and watch events to service.py. There is no simulated network or
+disk, and so no latency. members.py is the backend with several members and faults.
+"""
 
 from __future__ import annotations
 
@@ -22,13 +27,13 @@ CLUSTER = 1
 
 
 class RunningMember:
-    """Call `tick` each `tick_ms` of the options. `now_ms` is a clock that does not go back.
+    """A one-member cluster. Call `tick` every `tick_ms` of the options. `now_ms` is a monotonic clock.
 
-    If the member panics, `panicked` is called with the message, and clients get no more answers.
+    If the member panics, `panicked` is called with the message, and it serves no more requests.
     """
 
     def __init__(self, options: MemberOptions, url: str, now_ms: Callable[[], int], panicked: Callable[[str], None]) -> None:
-        """Start a new cluster, whose member is ready at once."""
+        """Start a new cluster, whose member is ready immediately."""
         self.is_stopped = False
         self.has_leader = True
         self._now_ms = now_ms
@@ -46,25 +51,25 @@ class RunningMember:
         self._settle()
 
     async def ask(self, request: Request) -> Response | StoreError:
-        """Answer a request."""
-        answer: asyncio.Future[Response | StoreError] = asyncio.get_running_loop().create_future()
+        """Execute a request, and return its response or error."""
+        response: asyncio.Future[Response | StoreError] = asyncio.get_running_loop().create_future()
         with self._alive():
-            self._waiting[self._member.ask(request, self._now_ms())] = answer
+            self._waiting[self._member.ask(request, self._now_ms())] = response
             self._settle()
-        return ErrStopped() if self.is_stopped else await answer
+        return ErrStopped() if self.is_stopped else await response
 
     def stop(self) -> None:
         """Reject the requests that wait, and end all streams."""
         self.is_stopped = True
-        for answer in self._waiting.values():
-            if not answer.done():
-                answer.set_result(ErrStopped())
+        for response in self._waiting.values():
+            if not response.done():
+                response.set_result(ErrStopped())
         for stream in self._streams.values():
             stream.has_ended = True
             stream.changed.set()
 
     def header(self, revision: int) -> MemberHeader:
-        """The header of a response."""
+        """Return the header for a response."""
         return MemberHeader(CLUSTER, self._member.id, revision, self._member.server.leadership.term)
 
     def tick(self) -> None:
@@ -89,7 +94,7 @@ class RunningMember:
 
     @contextmanager
     def _alive(self) -> Iterator[None]:
-        """A panic ends the member."""
+        """Stop the member if it panics in a block. Execution continues after the block."""
         try:
             yield
         except StorePanic as panic:
@@ -98,10 +103,10 @@ class RunningMember:
 
     def _settle(self) -> None:
         self._member.settle(self._now_ms())
-        for id_, answer in self._member.take_answers():
+        for id_, response in self._member.take_answers():
             waiting = self._waiting.pop(id_, None)
             if waiting is not None and not waiting.cancelled():
-                waiting.set_result(answer)
+                waiting.set_result(response)
         for stream in self._streams.values():
             stream.changed.set()
 
@@ -121,14 +126,14 @@ class Stream:
         hub.open_stream(id_)
 
     def request(self, request: WatchRequest) -> None:
-        """Handle a request. A watch of past changes reads them at once, not at the next tick as in etcd."""
+        """Handle a request. A watch of past changes reads them immediately, not at the next tick as in etcd."""
         self._hub.request(self._id, request)
         if isinstance(request, WatchCreateRequest):
             self._hub.sync_unsynced()
         self.changed.set()
 
     def take(self) -> tuple[WatchResponse, ...]:
-        """The next response, in fragments if it is split; nothing if none waits."""
+        """Return the next response, in fragments if it is split, or () if none is waiting."""
         with self._alive():
             return self._hub.send(self._id)
         return ()

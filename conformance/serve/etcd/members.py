@@ -1,4 +1,9 @@
-"""A simulated cluster of etcd whose members answer clients outside its world."""
+"""The multi-member backend of `kubeproof serve --etcd`: a simulated etcd cluster with faults, for real clients.
+
+It reuses the simulated control plane, without API servers and nodes. With `--chaos`, its members crash, pause and are
+partitioned, so that a real client such as kube-apiserver experiences elections and timeouts. `SimulatedMember` and `Stream`
+adapt the simulation's callbacks to the asyncio interfaces of service.py.
+"""
 
 from __future__ import annotations
 
@@ -24,11 +29,11 @@ from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import WatchRequest, WatchResponse
 
 FAULTS = "crash", "machine_crash", "pause", "partition", "slow_disk", "clock_rate", "clock_step"
-"""Those that members of etcd can have."""
+"""The faults that apply to members of etcd."""
 
 
 class Members:
-    """Whoever runs it lets time pass in its world. `report` is called for each fault. Raises InvalidInput."""
+    """The cluster. The caller advances the time of `world`. `report` is called for each fault. Raises InvalidInput."""
 
     def __init__(self, plan: Plan, report: Report) -> None:
         """Start, and elect a leader."""
@@ -45,7 +50,7 @@ class Members:
         self.world.run(ELECTED_MS)
 
     def members(self, changed: Callable[[], None]) -> Iterator[SimulatedMember]:
-        """The members as they answer clients. `changed` is called when a client has done something."""
+        """Yield the client-facing side of each member. `changed` is called whenever a client has acted."""
         for member, port in zip(self._cluster.etcd, self._cluster.store_ports, strict=True):
             yield SimulatedMember(member, port, changed)
 
@@ -56,7 +61,7 @@ class Members:
 
 
 class SimulatedMember:
-    """Answers the clients of one member (service.py, Member)."""
+    """Serves the clients of one member. It implements `Member` of service.py."""
 
     def __init__(self, member: EtcdProcess, port: StorePort, changed: Callable[[], None]) -> None:
         self._member = member
@@ -64,20 +69,20 @@ class SimulatedMember:
         self._changed = changed
 
     async def ask(self, request: Request) -> Response | StoreError:
-        """Answer a request."""
-        answer: asyncio.Future[Response | StoreError] = asyncio.get_running_loop().create_future()
-        self._port.ask(request, partial(_set, answer))
+        """Send a request into the simulation, and wait for its response or error."""
+        response: asyncio.Future[Response | StoreError] = asyncio.get_running_loop().create_future()
+        self._port.ask(request, partial(_set, response))
         self._changed()
-        return await answer
+        return await response
 
     @property
     def has_leader(self) -> bool:
-        """Whether the member follows a leader, or leads."""
+        """Whether the member knows a leader, which may be itself."""
         member = self._member.member
         return member is not None and member.server.leadership.leader != NO_ID
 
     def header(self, revision: int) -> MemberHeader:
-        """The header of a response."""
+        """Return the header for a response."""
         member = self._member.member
         return MemberHeader(CLUSTER, self._member.id, revision, member.server.leadership.term if member else 0)
 
@@ -105,7 +110,7 @@ class Stream:
         self._look()
 
     def take(self) -> tuple[WatchResponse, ...]:
-        """The responses that have come."""
+        """Return the responses that have arrived since the last call."""
         responses = self._stream.responses
         self._stream.responses = []
         return tuple(responses)
@@ -116,6 +121,6 @@ class Stream:
         self._look()
 
 
-def _set(answer: asyncio.Future[Response | StoreError], found: Response | StoreError) -> None:
-    if not answer.done():  # the client may have gone
-        answer.set_result(found)
+def _set(future: asyncio.Future[Response | StoreError], response: Response | StoreError) -> None:
+    if not future.done():  # the client may have gone
+        future.set_result(response)

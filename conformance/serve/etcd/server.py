@@ -1,4 +1,9 @@
-"""Runs a store until it is stopped: one member that answers at once, or a simulated cluster in real time."""
+"""The entry point of `kubeproof serve --etcd`: serves the reference's etcd over gRPC until it is stopped.
+
+Real clients, such as etcdctl or kube-apiserver, can use it as their store, optionally with documented bugs injected. It runs
+either a single member that responds immediately (member.py), or a simulated cluster in real time with a port for each member
+(members.py). The clients' operations can be recorded for `kubeproof check`.
+"""
 
 from __future__ import annotations
 
@@ -60,12 +65,12 @@ def serve(options: Options, ready: Ready) -> str | None:
     member = member_options(options.bugs)
     with open_run(options.out) as file:
         plan = options.plan._asdict() if options.plan else {"bugs": options.bugs}
-        begun = time.monotonic()
+        started = time.monotonic()
         recording = Recording(
             ConcealedHistory(file) if file and not options.keeps_values else file,
             "kubeproof serve --etcd",
             {"server": Version.V3_6.release, **plan},
-            lambda: int((time.monotonic() - begun) * 1000),
+            lambda: int((time.monotonic() - started) * 1000),
         )
         if options.plan:
             return asyncio.run(_serve_members(options, options.plan, recording, ready))
@@ -73,11 +78,11 @@ def serve(options: Options, ready: Ready) -> str | None:
 
 
 def member_options(bugs: Collection[str]) -> MemberOptions:
-    """The options of a member with these bugs. Raises InvalidInput if one is unknown."""
+    """Return the options of a member with these bugs. Raises InvalidInput if one is unknown."""
     require_known("--bug", bugs, sorted({**STORE_BUGS, **ETCD_BUGS}))
-    of_store = StoreBugs(**{name: True for name in bugs if name in STORE_BUGS})
-    of_etcd = EtcdBugs(**{name: True for name in bugs if name in ETCD_BUGS})
-    return MemberOptions(ServerOptions(StoreOptions(bugs=of_store), bugs=of_etcd))
+    store_bugs = StoreBugs(**{name: True for name in bugs if name in STORE_BUGS})
+    etcd_bugs = EtcdBugs(**{name: True for name in bugs if name in ETCD_BUGS})
+    return MemberOptions(ServerOptions(StoreOptions(bugs=store_bugs), bugs=etcd_bugs))
 
 
 async def _serve_one(options: Options, settings: MemberOptions, recording: Recording, ready: Ready) -> str | None:
@@ -119,7 +124,7 @@ async def _serve_members(options: Options, plan: Plan, recording: Recording, rea
 
 
 def _until_signal() -> asyncio.Future[str | None]:
-    """Done at the first signal that ends the program."""
+    """Return a future that is done at the first termination signal."""
     loop = asyncio.get_running_loop()
     ended: asyncio.Future[str | None] = loop.create_future()
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):

@@ -1,4 +1,9 @@
-"""etcd's services over gRPC (api/etcdserverpb/rpc.proto), without those that a store of one member has no use for."""
+"""Implements etcd's gRPC API (api/etcdserverpb/rpc.proto) on a member of the reference, for `kubeproof serve --etcd`.
+
+It serves KV, Watch and Lease, and parts of Maintenance and Cluster, but no changes of membership. Messages are decoded directly
+into the reference's types, without generated stubs. Each request goes to a `Member` (member.py or members.py), and is recorded
+with its response.
+"""
 
 from __future__ import annotations
 
@@ -64,7 +69,7 @@ class Stream(Protocol):
 
 
 class Member(Protocol):
-    """Answers requests."""
+    """The backend that executes requests."""
 
     @property
     def has_leader(self) -> bool: ...
@@ -77,7 +82,7 @@ class Member(Protocol):
 
 
 class Service:
-    """Answers the clients of a member, whose name is for the Run."""
+    """Serves the clients of one member. `name` identifies it in the trace."""
 
     def __init__(self, name: str, member: Member, recording: Recording) -> None:
         self._name = name
@@ -85,7 +90,7 @@ class Service:
         self._recording = recording
 
     def handlers(self) -> tuple[grpc.GenericRpcHandler, ...]:
-        """The services as gRPC wants them."""
+        """Return the gRPC handlers of all services."""
         methods = {
             service: {
                 name: grpc.unary_unary_rpc_method_handler(self._answer, partial(decode, type_), encode)
@@ -98,22 +103,22 @@ class Service:
         )
         watch_request = partial(decode_alternative, get_args(store.WatchRequest))
         methods["Watch"] = {"Watch": grpc.stream_stream_rpc_method_handler(self._watch, watch_request, encode)}
-        return tuple([grpc.method_handlers_generic_handler(f"etcdserverpb.{name}", each) for name, each in methods.items()])
+        return tuple([grpc.method_handlers_generic_handler(f"etcdserverpb.{name}", by_name) for name, by_name in methods.items()])
 
     async def _answer(self, request: Any, context: grpc.aio.ServicerContext) -> Any:
-        """Answer a request. An error ends the call."""
+        """Respond to a request. An error aborts the call."""
         client = self._recording.invoke(self._name, request)
-        answer = None
+        response = None
         try:
-            answer = await self._member.ask(request)
+            response = await self._member.ask(request)
         finally:
-            self._recording.returned(request, client, answer)
-        if isinstance(answer, StoreError):
-            await context.abort(CODES[answer.code], answer.text)
-        return self._headed(answer)
+            self._recording.returned(request, client, response)
+        if isinstance(response, StoreError):
+            await context.abort(CODES[response.code], response.text)
+        return self._headed(response)
 
     def _headed(self, response: Any) -> Any:
-        """A response with the header of the member. Some have none here, but all have one in etcd."""
+        """Return a response with the member's header. Some have none here, although all have one in etcd."""
         header = getattr(response, "header", None)
         return response._replace(header=self._member.header(header.revision)) if header else response
 
@@ -144,12 +149,12 @@ class Service:
 
     async def _waited(self, stream: Stream) -> bool:
         """Wait until there is something to do on a stream. Returns False if the member has had no leader for a while."""
-        without = 0
-        while without < LEADERLESS_S:
+        leaderless_s = 0
+        while leaderless_s < LEADERLESS_S:
             with suppress(TimeoutError):
                 async with asyncio.timeout(1):
                     return await stream.changed.wait()
-            without = 0 if self._member.has_leader else without + 1
+            leaderless_s = 0 if self._member.has_leader else leaderless_s + 1
         return False
 
 

@@ -1,4 +1,8 @@
-"""TLS of the store, with the options that etcd has for it (etcd, client/pkg/transport/listener.go)."""
+"""The TLS options of `kubeproof serve --etcd`, which are named as in etcd (client/pkg/transport/listener.go).
+
+`read_tls` loads and validates the files of `--cert-file`, `--key-file` and `--trusted-ca-file`. The store has no other
+authentication, so `require_protected` refuses an address beyond loopback unless clients need a certificate.
+"""
 
 from __future__ import annotations
 
