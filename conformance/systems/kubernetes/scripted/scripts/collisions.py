@@ -1,4 +1,9 @@
-"""Requests that others interrupt between their accesses to the store, and an API server whose watch cache is behind."""
+"""Scripts that test the API server's compare-and-swap loops, with exact interleavings of two requests.
+
+The server reads an object, checks preconditions, and writes it back. `Interrupt` places a rival request at a given one of these
+store accesses, and most scripts here try every pair of request and rival on an object named "it". The last one lets the watch
+cache lag instead. Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/api.py.
+"""
 
 from __future__ import annotations
 
@@ -52,7 +57,11 @@ def _purge(resource: Resource) -> Send:
 
 
 def _collisions(resource: Resource, new: Send, requests: Sequence[tuple[Send, int]], *rivals: Send) -> Iterator[Action]:
-    """Yield each pair of a request and a rival on a `new` object. The rival comes after the request's access with that number."""
+    """Yield actions for each pair of a request and a rival, on a `new` object.
+
+    Each request is given with the number of the store access after which the rival comes. A relabelling and a replacement of
+    the object are always among the rivals.
+    """
     for (request, access), rival in product(requests, (label(resource, "it", "rival"), together(_purge(resource), new), *rivals)):
         yield from (new, Interrupt(request, {access: rival}), _purge(resource))
 
@@ -121,11 +130,13 @@ def colliding_evictions() -> Script:
 
 
 def allocations() -> Script:
-    """A Service changes from each type to each other, also in vain and as a dry run. Each time, others want its numbers."""
+    """A Service changes from each type to each other, also invalidly and as a dry run. Each time, others request its IP and
+    ports.
+    """
     address = {"clusterIP": "10.96.0.9", "clusterIPs": ["10.96.0.9"]}
 
     def spec(type_: str, *numbers: int, **more: Any) -> Object:
-        ports = [{"name": f"p{place}", "port": 80 + place, "nodePort": number} for place, number in enumerate(numbers or [0])]
+        ports = [{"name": f"p{index}", "port": 80 + index, "nodePort": number} for index, number in enumerate(numbers or [0])]
         return {"type": type_, "ports": ports} | more
 
     def put(wanted: Object, query: str = "", **metadata: Any) -> Send:
@@ -138,12 +149,16 @@ def allocations() -> Script:
     ]
     wishes = spec("ClusterIP", **address), spec("NodePort", 30001), spec("NodePort", 30002)
     rivals = together(*(together(create(SERVICES, "rival", spec=wish), delete(SERVICES, "rival")) for wish in wishes))
-    vain = put(shapes[0], "?dryRun=All"), put(shapes[1], labels={"not valid": ""}), delete(SERVICES, "it", dryRun=["All"])
+    without_effect = (
+        put(shapes[0], "?dryRun=All"),
+        put(shapes[1], labels={"not valid": ""}),
+        delete(SERVICES, "it", dryRun=["All"]),
+    )
     walk = [shape for one, other in combinations(shapes, 2) for shape in (one, other, one)]
     repair = Send((lambda _: REPAIR,))
     new = create(SERVICES, "it", spec=shapes[4])
     actions = [
-        *(new, rivals, *vain, patch(SERVICES, "it", status={"loadBalancer": {}}), rivals),
+        *(new, rivals, *without_effect, patch(SERVICES, "it", status={"loadBalancer": {}}), rivals),
         *(together(put(shape), rivals) for last, shape in pairwise([shapes[4], *walk]) if shape is not last),
         *(Wait(61), repair, rivals, Interrupt(repair, {2: delete(SERVICES, "it"), 3: new}), rivals, delete(SERVICES, "it")),
         *(Interrupt(new, {3: together(repair, rivals)}), rivals, put(shapes[2])),

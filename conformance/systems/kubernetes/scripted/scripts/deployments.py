@@ -1,4 +1,9 @@
-"""Deployments that roll out, get stuck, and are scaled or paused meanwhile."""
+"""Scripts that test the Deployment controller: rollouts that succeed, get stuck, or are scaled or paused meanwhile.
+
+Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/replicas.py, such as maxSurge and
+maxUnavailable. The ReplicaSet controller and a kubelet run too. The name of an image, such as "unready", tells the simulated
+kubelet how its pods behave.
+"""
 
 from __future__ import annotations
 
@@ -90,12 +95,12 @@ def obstructed_rollout() -> Script:
     """
 
     def taken(history: History) -> Send:
-        its_name = name(history.objects.all("replicasets")[0])
-        return together(delete(REPLICA_SETS, its_name), empty_set(its_name, "other", image="other"))
+        set_name = name(history.objects.all("replicasets")[0])
+        return together(delete(REPLICA_SETS, set_name), empty_set(set_name, "other", image="other"))
 
     def restored(history: History) -> Send:
-        gone = [write.value for write in history.writes if write.kind == "replicasets" and write.deletes]
-        old = [*filter(controller, gone)][-1]
+        deleted = [write.value for write in history.writes if write.kind == "replicasets" and write.deletes]
+        old = [*filter(controller, deleted)][-1]
         metadata = {field: old["metadata"][field] for field in ("labels", "annotations", "ownerReferences")}
         again = create(REPLICA_SETS, name(old), metadata=metadata, spec=old["spec"] | {"replicas": 1})
         return together(again, new_image(DEPLOYMENTS, "app"))

@@ -1,4 +1,10 @@
-"""Webhooks, mutating policies and custom resources, and the subresource `status` of many kinds."""
+"""Scripts that test the API server's extension points: admission and conversion webhooks, mutating policies and custom
+resources.
+
+No call leaves the process: `_respond` plays all webhooks, chosen by the path of their URL. The webhook `guard` fails in a
+different way for each object name in FAULTS. A last script checks for many kinds that spec and status can be written only
+separately. Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/extensions.py and rules/api.py.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +69,7 @@ def _review(call: Call, response: Object, **fields: object) -> Result:
     return Result("responded", json.dumps(review), 200)
 
 
-def _guard(call: Call, its_name: str) -> Result:
+def _guard(call: Call, object_name: str) -> Result:
     allowed = _review(call, {"allowed": True})
     results = {
         "denied": _review(call, {"allowed": False, "status": {"code": 200}}),
@@ -75,7 +81,7 @@ def _guard(call: Call, its_name: str) -> Result:
         "other-kind": _review(call, {"allowed": True}, kind="Other"),
         "bad-patch": _review(call, _patching({"op": "remove", "path": "/absent"})),
     }
-    return results.get(its_name, allowed)
+    return results.get(object_name, allowed)
 
 
 def _client(hook: str) -> Object:
@@ -170,6 +176,7 @@ def statuses() -> Script:
     """Objects of many kinds get a patch of their status through the object, and one of their spec through the subresource."""
     once = template(restartPolicy="Never")
     ready = {"minReadySeconds": 5}, {"observedGeneration": 1}
+    # Each row has a resource, the creation of its object, a patch of the spec, and one of the status.
     kinds: list[tuple[Resource, Send, Object, Object]] = [
         (DEFINITIONS, _definition(), {"names": {"shortNames": ["w"]}}, {"storedVersions": ["v1", "v2"]}),
         (V1, _widget(V1, "web", size=1), {"size": 2}, {"size": 2}),

@@ -1,4 +1,8 @@
-"""Forbidden requests about identities, runtimes, scopes of quotas, and what a pod cannot change. Each breaks one condition."""
+"""Scripts of requests that the API server must reject: misused secrets and tokens, immutable pod fields, and scoped quotas.
+
+Each `forbidden` request breaks one condition, so that a missing check lets it through, which violates the rule
+`forbidden_requests_fail`. Each function in SCRIPTS builds one test case (../script.py). restrictions.py has more of this kind.
+"""
 
 from __future__ import annotations
 
@@ -50,8 +54,8 @@ def pod_guards() -> Script:
         container() | {"envFrom": [{"secretRef": secret}]},
     ]
     with_secrets: list[Object] = [
-        *({"containers": [each]} for each in reading),
-        *({"initContainers": [each | {"name": "init"}]} for each in reading),
+        *({"containers": [reader]} for reader in reading),
+        *({"initContainers": [reader | {"name": "init"}]} for reader in reading),
         *({"volumes": [{"name": "v", "secret": {"secretName": "other"}}]}, {"imagePullSecrets": [secret]}),
     ]
     sources = {"secret": secret}, {"serviceAccountToken": {"path": "token"}}
@@ -85,8 +89,8 @@ def fixed_pods() -> Script:
         listed = [{"matchExpressions": [{"key": key, "operator": "Exists"} for key in keys]} for keys in terms]
         return {"affinity": {"nodeAffinity": {REQUIRED: {"nodeSelectorTerms": listed}}}}
 
-    def state(name: str, **its: Any) -> Send:
-        status = {"name": "app", "image": "app", "imageID": "", "ready": False, "restartCount": 0, "state": its}
+    def state(name: str, **container_state: Any) -> Send:
+        status = {"name": "app", "image": "app", "imageID": "", "ready": False, "restartCount": 0, "state": container_state}
         return patch(PODS, name, status={"containerStatuses": [status]})
 
     gates = [{"name": "first"}]
@@ -125,6 +129,7 @@ def scoped_quotas() -> Script:
         for terms in ({REQUIRED: [own, term]}, {PREFERRED: [{"weight": 1, "podAffinityTerm": term}]})
     ]
     critical = {"priorityClassName": "system-node-critical"}
+    # Each row has a scope, its operator and values, and the specs of objects that are in it.
     scopes: list[tuple[str, str, list[str], list[Object]]] = [
         ("CrossNamespacePodAffinity", "Exists", [], across),
         ("BestEffort", "Exists", [], [{}]),
@@ -175,7 +180,7 @@ def credentials() -> Script:
         return forbidden(using(_token(history)))
 
     def revoked(issue: Send, revoke: Send, seconds: float = 11) -> list[Action]:
-        """The server remembers an accepted token for 10 s."""
+        """Use a token, revoke it, and expect a refusal after a wait. The server remembers an accepted token for 10 s."""
 
         return [issue, Decide(lambda history: together(using(_token(history)), revoke)), Wait(seconds), Decide(refused)]
 
@@ -185,7 +190,9 @@ def credentials() -> Script:
         more = {"group": "system:masters"}, {"uid": "1"}, {"extra-scope": "all"}
         forged = valid[:-3] + valid[-3:][::-1].swapcase(), valid.rpartition(".")[0] + "."
         return forbidden(
-            *map(using, forged), *(using(valid, **each) for each in others), *(using(valid, user="dev", **each) for each in more)
+            *map(using, forged),
+            *(using(valid, **identity) for identity in others),
+            *(using(valid, user="dev", **identity) for identity in more),
         )
 
     def bound(kind: str, name: str) -> Send:

@@ -1,4 +1,10 @@
-"""StatefulSets and DaemonSets that are scaled and updated."""
+"""Scripts that test the StatefulSet and DaemonSet controllers: scaling, rolling updates, partitions and the retention of
+claims.
+
+Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/identities.py. Where no kubelet runs, the
+script plays its part with `report` and `remove`, and so controls when each pod becomes ready or vanishes. `as_released` marks a
+rule that Kubernetes itself does not keep in that script.
+"""
 
 from __future__ import annotations
 
@@ -163,11 +169,11 @@ def revision_collision() -> Script:
     """The name that a StatefulSet wants for its revision is taken by the revision of another template."""
 
     def taken(history: History) -> Send:
-        its_name = name(history.objects.all("controllerrevisions")[0])
+        revision_name = name(history.objects.all("controllerrevisions")[0])
         other = create(
-            CONTROLLER_REVISIONS, its_name, metadata=BYSTANDER, revision=1, data={"spec": {"template": template("other")}}
+            CONTROLLER_REVISIONS, revision_name, metadata=BYSTANDER, revision=1, data={"spec": {"template": template("other")}}
         )
-        return together(delete(CONTROLLER_REVISIONS, its_name), other)
+        return together(delete(CONTROLLER_REVISIONS, revision_name), other)
 
     setup = ACCOUNT, workload(STATEFUL_SETS, replicas=0)
     actions = Decide(taken), scale(STATEFUL_SETS, 1), Converge(5)
@@ -177,7 +183,7 @@ def revision_collision() -> Script:
 def _daemons(*actions: Action, more: Sequence[Rule] = (), ready_s: int = 0, **limits: int) -> Script:
     agents = {"agent": "yes"}
     nodes = [
-        *(node(its, agents) for its in "abc"),
+        *(node(node_name, agents) for node_name in "abc"),
         node("plain"),
         node("closed", agents, taints=[{"key": "x", "effect": "NoSchedule"}]),
     ]

@@ -1,4 +1,9 @@
-"""Jobs whose pods succeed, fail and are deleted, and CronJobs."""
+"""Scripts that test the Job, CronJob and TTL controllers with pods that succeed, fail or are deleted at awkward moments.
+
+Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/jobs.py. With a kubelet, a pod's image
+("done", "fails") decides its outcome. Without one, the actions SUCCEEDS and FAILS end the oldest active pod. `as_released`
+marks a rule that Kubernetes itself does not keep in that script.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +44,7 @@ from kubeproof.impl.controllers.options import DEFAULT as OPTIONS
 from kubeproof.impl.controllers.ttl_after_finished import TTL_AFTER_FINISHED
 
 JOB = BATCHING_JOB._replace(batching_s=lambda _change: 0)
-"""It follows each action of a script, as the real one does if its second of batching happens to end just then."""
+"""The Job controller without its second of batching. It reacts to each action, as the real one may by chance of timing."""
 COUNTS = (
     jobs.parallelism_is_kept,
     jobs.completions_not_exceeded,
@@ -60,7 +65,7 @@ def _job(image: str = "done", name: str = "web", **spec: Any) -> Send:
 
 
 def _oldest_active(objects: Objects) -> str:
-    return next((fields.name(found) for found in objects.all("pods") if fields.is_active(found)), "absent")
+    return next((fields.name(pod) for pod in objects.all("pods") if fields.is_active(pod)), "absent")
 
 
 SUCCEEDS, FAILS = (report(_oldest_active, "False", phase) for phase in ("Succeeded", "Failed"))
@@ -189,11 +194,9 @@ def job_walk() -> Script:
 
     def changed(history: History, random: Random) -> Send:
         job = history.objects.get("jobs", "web")
-        return (
-            together()
-            if fields.has(job, "SuccessCriteriaMet") or fields.has(job, "FailureTarget")
-            else patch(JOBS, "web", spec=random.choice(changes))
-        )
+        if fields.has(job, "SuccessCriteriaMet") or fields.has(job, "FailureTarget"):
+            return together()
+        return patch(JOBS, "web", spec=random.choice(changes))
 
     def cleared(history: History) -> Send:
         return together(*[remove(fields.name(pod)) for pod in history.objects.all("pods")])
@@ -225,7 +228,9 @@ def uncounted_pods() -> Script:
         {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget", "status": "True"}]},
         {"action": "FailJob", "onExitCodes": {"containerName": "app", "operator": "NotIn", "values": [1]}},
     ]
-    stuck, suspend, resume = Fail("PATCH", "pods"), *(patch(JOBS, "paused", spec={"suspend": value}) for value in (True, False))
+    stuck = Fail("PATCH", "pods")
+    suspend = patch(JOBS, "paused", spec={"suspend": True})
+    resume = patch(JOBS, "paused", spec={"suspend": False})
     actions = [
         *(_job(completions=3, parallelism=2, backoffLimit=2, podFailurePolicy={"rules": policy}), stuck, SUCCEEDS, SUCCEEDS),
         *(Converge(1), ends("Failed", "True", app=2), Converge(30), stuck, ends("Failed", app=0, helper=2), Wait(60)),

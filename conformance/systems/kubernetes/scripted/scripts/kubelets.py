@@ -1,4 +1,9 @@
-"""A kubelet that admits pods, runs their containers, and ends them."""
+"""Scripts that test the reference kubelet: admission of pods, restart policies, init containers, probes and heartbeats.
+
+One kubelet runs on the simulated machine of the node `a`. A container's image name, such as "done", "fails" or "hangs", selects
+its behaviour (impl/node/images.py). Each function in SCRIPTS builds one test case (../script.py) for the rules of
+rules/containers.py and rules/reports.py.
+"""
 
 from __future__ import annotations
 
@@ -96,9 +101,8 @@ def unsuited_pods() -> Script:
         node("a", allocatable={"pods": "3", "example.com/gpu": "1"}),
         _running("first", containers=listening, tolerations=tolerant),
     )
-    crashing, rival = (
-        _running(name, containers=[container(image, cpu="3")]) for name, image in (("crashing", "fails"), ("rival", "app"))
-    )
+    crashing = _running("crashing", containers=[container("fails", cpu="3")])
+    rival = _running("rival", containers=[container("app", cpu="3")])
     actions = [
         *(crashing, Wait(5), rival, Wait(8), together(remove("crashing"), remove("rival")), Wait(2)),
         together(_running("port", containers=listening), _running("selective", "app", nodeSelector={"disk": "fast"})),
@@ -125,9 +129,12 @@ def containers() -> Script:
     policies = "Always", "OnFailure", "Never"
     specs: dict[str, tuple[list[str], str, list[Object]]]
     specs = {f"{name}-{policy.lower()}": (name.split("-"), policy, []) for name, policy in product(images, policies)}
-    for (name, its_inits), (image, policy) in product(inits.items(), (("app", "Always"), ("done", "Never"))):
-        specs[f"{name}-{image}"] = [image], policy, its_inits
-    pods = [_running(name, *its, restartPolicy=policy, initContainers=first) for name, (its, policy, first) in specs.items()]
+    for (name, init_containers), (image, policy) in product(inits.items(), (("app", "Always"), ("done", "Never"))):
+        specs[f"{name}-{image}"] = [image], policy, init_containers
+    pods = [
+        _running(name, *pod_images, restartPolicy=policy, initContainers=pod_inits)
+        for name, (pod_images, policy, pod_inits) in specs.items()
+    ]
     actions = together(*pods), Converge(1), Converge(13), together(*(delete(PODS, name) for name in specs)), Converge(2)
     setup = ACCOUNT, node("a", allocatable={"pods": "99"})
     return Script(OF_CONTAINERS, setup, actions, kubelets="a")
@@ -138,8 +145,8 @@ def probes() -> Script:
 
     def annotated(pod: Object, spec: Object) -> Behaviour:
         given = at(pod, "metadata", "annotations") or {}
-        how = by_name(pod, spec)
-        return how._replace(ends_s=float(given.get("ends", how.ends_s)), ready_s=float(given.get("ready", 0)))
+        behaviour = by_name(pod, spec)
+        return behaviour._replace(ends_s=float(given.get("ends", behaviour.ends_s)), ready_s=float(given.get("ready", 0)))
 
     def lasting(name: str, ends_s: float) -> Send:
         return patch(PODS, name, metadata={"annotations": {"ends": str(ends_s)}})
@@ -182,11 +189,13 @@ def probes() -> Script:
 
 
 def heartbeats() -> Script:
-    """A machine breaks down, runs short of memory, shrinks and is cut off. Others declare it silent, and delete its Lease."""
-    silent = report_node("a", "Unknown")
+    """A machine breaks down, runs short of memory, shrinks and is cut off. Others declare it unreachable, and delete its
+    Lease.
+    """
+    unreachable = report_node("a", "Unknown")
     changes = [
         *(_machine("breaks down", is_ready=False), _machine("is repaired", is_ready=True)),
-        *(_machine("runs short of memory", pressures=frozenset(["MemoryPressure"])), silent),
+        *(_machine("runs short of memory", pressures=frozenset(["MemoryPressure"])), unreachable),
         *(_machine("shrinks", capacity=CAPACITY | {"cpu": "1"}), delete(LEASES, "kube-node-lease/a")),
     ]
     actions = [
