@@ -1,4 +1,11 @@
-"""The actions of models/lease.py that a local step refines, in order, derived from its cause and the change of each lease."""
+"""Says which actions of the specification models/lease.py each step of the model of etcd's leases should correspond to.
+
+This is one half of the refinement mapping (see `lease`); `views` maps the states. For example, a member that applies a grant
+takes `apply_grant`. The actions are only proposed here, and the refinement checker verifies their guards and effects.
+
+The letters are the specification's parameters: `m` is a member, `t` a term, `x` a lease, `a` a keepalive, and `p` a passage of
+time.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +39,7 @@ Passage = tuple[int, ...]
 
 
 def advance_of(name: str) -> int:
-    """The clock's advance, from the name of the event."""
+    """Return the clock's advance from the name of an event, such as "clock 2"."""
     return int(name.split()[-1])
 
 
@@ -40,12 +47,12 @@ def advance_of(name: str) -> int:
 
 
 def calls_of_member(
-    m: int, before: Member, cause: object, step: Step, seen: tuple[Seen, Seen], passages: Sequence[Passage]
+    m: int, before: Member, cause: object, step: Step, views: tuple[Seen, Seen], passages: Sequence[Passage]
 ) -> Iterator[Proposes]:
-    """The actions of a member's step. `seen` is the view of the member before and after it."""
+    """Yield the actions of a member's step. `views` has the views of the member before and after it."""
     after = step.state
     t = before.leases.term
-    (was, has) = seen
+    (was, now) = views
     assert isinstance(after, Member)
     match cause:
         case Deposed():
@@ -59,7 +66,7 @@ def calls_of_member(
         case Event(REPLAY.name):
             yield from _applied(m, was, before.entries[before.applied])
         case Event(CRASH.name):
-            yield from _restarted(m, was, has)
+            yield from _restarted(m, was, now)
         case Event(name) if name.startswith(CLOCK):
             yield "time_passes", {"m": m, "p": next(p for p in passages if p[m] == advance_of(name))}
     if after.server.is_primary and not before.server.is_primary and not after.is_late:
@@ -75,36 +82,36 @@ def _applied(m: int, was: Seen, entry: Entry) -> Iterator[Proposes]:
             yield "apply_revoke", {"m": m, "x": x}
 
 
-def _restarted(m: int, was: Seen, has: Seen) -> Iterator[Proposes]:
+def _restarted(m: int, was: Seen, now: Seen) -> Iterator[Proposes]:
     if was.term != NO_TERM:
         yield "demote", {"m": m, "t": was.term}
     for x in was.known:
-        if x not in has.known or x in was.gone - has.gone:
+        if x not in now.known or x in was.gone - now.gone:
             yield "forget", {"m": m, "x": x}
-            if x in has.known:
+            if x in now.known:
                 yield "apply_grant", {"m": m, "x": x}
 
 
 def _answered(m: int, before: Member, step: Step) -> Iterator[Proposes]:
-    """The responses to keepalives. One sent without a confirmation needs the leader to be confirmed in this step."""
-    for body in (each.body for each in step.sends):
+    """Yield the actions for responses to keepalives. One that had no confirmation needs it within this step."""
+    for body in (message.body for message in step.sends):
         if isinstance(body, Answered) and body.result is not Result.NOT_PRIMARY:
-            at = {"m": m, "t": before.leases.term, "a": body.context}
-            if all(each.context != body.context for each in before.confirmations):
-                yield "ensure_leadership", at
-            yield "renew" if body.result is Result.RENEWED else "answer_not_found", at
+            arguments = {"m": m, "t": before.leases.term, "a": body.context}
+            if all(confirmation.context != body.context for confirmation in before.confirmations):
+                yield "ensure_leadership", arguments
+            yield "renew" if body.result is Result.RENEWED else "answer_not_found", arguments
 
 
 # ---- the log
 
 
 def is_lost(state: Log, proposal: Proposal) -> bool:
-    """Whether the log drops a proposal because it comes from a deposed leader."""
+    """Return whether the log drops a proposal because it comes from a deposed leader."""
     return proposal.term not in (NO_TERM, state.term)
 
 
 def calls_of_log(before: Log, cause: object) -> Iterator[Proposes]:
-    """The actions of the log's step. Only campaigns and proposals change the log."""
+    """Yield the actions of the log's step. Only campaigns and proposals change the log."""
     if isinstance(cause, Campaign):
         yield "become_leader", {"m": cause.member, "t": before.term + 1}
     if isinstance(cause, Proposal) and not is_lost(before, cause):
@@ -112,44 +119,44 @@ def calls_of_log(before: Log, cause: object) -> Iterator[Proposes]:
 
 
 def _appended(before: Log, proposal: Proposal) -> Iterator[Proposes]:
-    """The action of an appended entry. Granting a lease twice, or changing a revoked one, has no effect."""
-    at = {"m": before.leader if proposal.term == NO_TERM else proposal.member, "t": before.term}
+    """Yield the actions for an appended entry. Granting a lease twice, or changing a revoked one, has no effect."""
+    arguments = {"m": before.leader if proposal.term == NO_TERM else proposal.member, "t": before.term}
     granted = granted_by(before.entries)
     revoked = revoked_by(before.entries)
     match proposal.request:
         case LeaseGrantRequest(_, x) if x not in granted:
-            yield "grant", {**at, "x": x}
+            yield "grant", {**arguments, "x": x}
         case LeaseRevokeRequest(x) if x in granted - revoked:
-            yield from _revoked(before, proposal, {**at, "x": x})
+            yield from _revoked(before, proposal, {**arguments, "x": x})
         case LeaseCheckpointRequest(checkpoints):
-            yield from (
-                ("checkpoint" if left else "clear_checkpoint", {**at, "x": x}) for x, left in checkpoints if x not in revoked
-            )
+            for x, left in checkpoints:
+                if x not in revoked:
+                    yield "checkpoint" if left else "clear_checkpoint", {**arguments, "x": x}
         case TxnRequest() as lock:
             yield "take_lock", {"x": lease_of_lock(lock)}
 
 
-def _revoked(before: Log, proposal: Proposal, at: dict[str, Any]) -> Iterator[Proposes]:
-    """A revocation, which also clears the lease's checkpoint.
+def _revoked(before: Log, proposal: Proposal, arguments: dict[str, Any]) -> Iterator[Proposes]:
+    """Yield the actions for a revocation, which also clears the lease's checkpoint.
 
-    An expired lease was proposed when its leader was confirmed; a leader that still leads proposes it again.
+    An expired lease was proposed when its leader was confirmed. If that member is still leader, it proposes it again.
     """
     found = proposal.found
-    if any(id_ == at["x"] and left for id_, _, left in history_of(before.entries).leases):
-        yield "clear_checkpoint", at
+    if any(id_ == arguments["x"] and left for id_, _, left in history_of(before.entries).leases):
+        yield "clear_checkpoint", arguments
     if found is None:
-        yield "revoke", at
+        yield "revoke", arguments
         return
     if proposal.term != NO_TERM or not found.is_confirmed:
-        yield "propose_expired", {"m": proposal.member, "t": found.term, "x": at["x"]}
-    yield "revoke_expired", at
+        yield "propose_expired", {"m": proposal.member, "t": found.term, "x": arguments["x"]}
+    yield "revoke_expired", arguments
 
 
 # ---- clients
 
 
 def calls_of_client(client: ClientComponent, before: Client, cause: object, passages: Sequence[Passage]) -> Iterator[Proposes]:
-    """The actions of a client's event. The first client's tick stands for real time."""
+    """Yield the actions of a client's event. The first client's tick stands for real time."""
     if not isinstance(cause, Event):
         return
     if cause.name == KEEP_ALIVE:

@@ -1,4 +1,11 @@
-"""The views of members, the log and clients in models/lease.py, and the facts that messages convey."""
+"""Maps the states and messages of the model of etcd's leases to the relations of the specification, models/lease.py.
+
+This is one half of the refinement mapping (see `lease`); `steps` derives the actions. Each step is checked with only what its
+own component knows. So besides mapping each kind of state, this module says what a message tells its receiver about the sender:
+facts, which are true tuples, and in `Told` false tuples and function values.
+
+The letters are those of the specification: `m` is a member, `t` a term, `x` a lease, and `a` a keepalive.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +69,7 @@ class Seen(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Views:
-    """The elements of a world and the length of a tick."""
+    """Maps states and calls, given the elements of the specification's sorts and the length of a tick."""
 
     members: Sequence[int]
     terms: Sequence[int]
@@ -73,60 +80,64 @@ class Views:
     # ---- members
 
     def seen(self, state: Member) -> Seen:
-        """The view of a member's state."""
-        lives = frozenset(each.id for each in state.server.leases)
+        """Extract the part of a member's state that the specification speaks of."""
+        live = frozenset(lease.id for lease in state.server.leases)
         revoked = revoked_by(state.entries[: state.applied])
         is_primary = state.server.is_primary and not state.is_late
-        told = [each for each in state.confirmations if each.context != EXPIRY]
-        confirmed = {each.context for each in told}
-        checkpointed = {each.id for each in state.server.leases if each.remaining_ttl}.union(state.leases.checkpointing)
+        confirmations = [confirmation for confirmation in state.confirmations if confirmation.context != EXPIRY]
+        confirmed = {confirmation.context for confirmation in confirmations}
+        checkpointed = {lease.id for lease in state.server.leases if lease.remaining_ttl}.union(state.leases.checkpointing)
         return Seen(
             state.leases.term,
             is_primary,
-            lives | revoked,
-            revoked - lives,
+            live | revoked,
+            revoked - live,
             tuple(
-                (each.id, each.expires_in_ms // self.tick_ms)
-                for each in state.server.leases
-                if is_primary and each.expires_in_ms is not None
+                (lease.id, lease.expires_in_ms // self.tick_ms)
+                for lease in state.server.leases
+                if is_primary and lease.expires_in_ms is not None
             ),
             frozenset(a for a, _ in state.leases.waiting if a not in confirmed),
             tuple(
-                (each.context, self.lease_of[each.context] in each.granted, self.lease_of[each.context] in each.revoked)
-                for each in told
+                (
+                    confirmation.context,
+                    self.lease_of[confirmation.context] in confirmation.granted,
+                    self.lease_of[confirmation.context] in confirmation.revoked,
+                )
+                for confirmation in confirmations
             ),
             frozenset(a for a in confirmed if self.lease_of[a] in checkpointed),
         )
 
-    def member(self, m: int, seen: Seen) -> Known:
-        """The facts about member m."""
+    def member(self, m: int, view: Seen) -> Known:
+        """Return what the view of member `m` determines in the specification."""
         known = Known()
         for t in self.terms:
-            known.set(spec.leader, (m, t), t == seen.term)
-            known.set(spec.primary, (m, t), t == seen.term and seen.is_primary)
+            known.set(spec.leader, (m, t), t == view.term)
+            known.set(spec.primary, (m, t), t == view.term and view.is_primary)
         for x in self.leases:
-            known.set(spec.known, (m, x), x in seen.known)
-            known.set(spec.gone, (m, x), x in seen.gone)
-        for x, ticks in seen.remaining:
+            known.set(spec.known, (m, x), x in view.known)
+            known.set(spec.gone, (m, x), x in view.gone)
+        for x, ticks in view.remaining:
             known.assign(spec.remaining, (m, x), ticks)
-        for a in seen.pending:
+        for a in view.pending:
             set_false(known, self.unconfirmed(a))
-        for a, granted, revoked in seen.ensured:
+        for a, granted, revoked in view.ensured:
             for t in self.terms:
-                known.set(spec.ensured, (m, t, a), t == seen.term)
+                known.set(spec.ensured, (m, t, a), t == view.term)
             known.set(spec.granted_when_ensured, (a,), granted)
             known.set(spec.revoked_when_ensured, (a,), revoked)
-            if a not in seen.spoiled:
+            if a not in view.spoiled:
                 known.set(spec.checkpointed_meanwhile, (a,), False)
         return known
 
     def unconfirmed(self, a: int) -> tuple[Fact, ...]:
-        """The tuples that are false of a keepalive before its leader is confirmed."""
+        """Return the tuples that are false for a keepalive until its leader is confirmed."""
         ensured = [(spec.ensured, (m, t, a)) for m, t in product(self.members, self.terms)]
-        return (*ensured, *((each, (a,)) for each in UNCONFIRMED))
+        return (*ensured, *((relation, (a,)) for relation in UNCONFIRMED))
 
     def told_to_member(self, state: Member, cause: object) -> Told:
-        """What a call conveys to a member about the state of the log or of a client."""
+        """Return what a call conveys to a member about the state of the log or of a client."""
         match cause:
             case Ask(a):
                 return Told(self.unconfirmed(a))
@@ -136,19 +147,19 @@ class Views:
                 return self._all_of_earlier_terms(state, term)
         return NOTHING_TOLD
 
-    def _confirmed(self, told: Confirmation) -> Told:
-        left = dict(told.checkpoints)
+    def _confirmed(self, confirmation: Confirmation) -> Told:
+        left = dict(confirmation.checkpoints)
         return Told(
             (
-                *((spec.started, (t,)) for t in self.terms if told.newest < t),
-                *((spec.granted, (x,)) for x in self.leases if x not in told.granted),
-                *((spec.revoked, (x,)) for x in self.leases if x not in told.revoked),
+                *((spec.started, (t,)) for t in self.terms if confirmation.newest < t),
+                *((spec.granted, (x,)) for x in self.leases if x not in confirmation.granted),
+                *((spec.revoked, (x,)) for x in self.leases if x not in confirmation.revoked),
             ),
             tuple((spec.remaining_ttl, (x,), self._ticks(left.get(x, 0))) for x in self.leases),
         )
 
     def _all_of_earlier_terms(self, state: Member, term: int) -> Told:
-        """When a term begins, the member has all entries of earlier terms."""
+        """Return what a term's first entry conveys: the member now has all entries of earlier terms."""
         granted = granted_by(state.entries)
         revoked = revoked_by(state.entries)
         earlier = [(x, t) for x, t in product(self.leases, self.terms) if t < term]
@@ -157,19 +168,19 @@ class Views:
                 *((spec.granted_in, at) for at in earlier if at[0] not in granted),
                 *((spec.revoked_in, at) for at in earlier if at[0] not in revoked),
             ),
-            tuple((spec.remaining_ttl, (each.id,), self._ticks(each.remaining_ttl)) for each in state.server.leases),
+            tuple((spec.remaining_ttl, (lease.id,), self._ticks(lease.remaining_ttl)) for lease in state.server.leases),
         )
 
     # ---- the log
 
     def log(self, state: Log) -> Known:
-        """The facts about the log."""
+        """Return what the log determines in the specification."""
         known = Known()
         left = {id_: left for id_, _, left in history_of(state.entries).leases}
         granted = granted_by(state.entries)
         revoked = revoked_by(state.entries)
-        owners = {lease_of_lock(each.request) for each in state.entries if isinstance(each.request, TxnRequest)}
-        begun = _first_terms(state)
+        owners = {lease_of_lock(entry.request) for entry in state.entries if isinstance(entry.request, TxnRequest)}
+        first_terms = _first_terms(state)
         for t in self.terms:
             known.set(spec.started, (t,), t <= state.term)
         for x in self.leases:
@@ -178,12 +189,12 @@ class Views:
             known.set(spec.owns_lock, (x,), x in owners)
             known.assign(spec.remaining_ttl, (x,), self._ticks(left.get(x, 0)))
             for t in self.terms:
-                known.set(spec.granted_in, (x, t), begun.get((LeaseGrantRequest, x)) == t)
-                known.set(spec.revoked_in, (x, t), begun.get((LeaseRevokeRequest, x)) == t)
+                known.set(spec.granted_in, (x, t), first_terms.get((LeaseGrantRequest, x)) == t)
+                known.set(spec.revoked_in, (x, t), first_terms.get((LeaseRevokeRequest, x)) == t)
         return known
 
     def told_to_log(self, cause: object) -> Told:
-        """What a call conveys to the log: that a candidate leads no term, or the remaining time of leases."""
+        """Return what a call conveys to the log: that a candidate is leader of no term, or the remaining time of leases."""
         match cause:
             case Campaign(m):
                 return Told(tuple((spec.leader, (m, t)) for t in self.terms))
@@ -200,14 +211,14 @@ class Views:
     # ---- clients
 
     def client(self, client: ClientComponent, state: Client) -> Known:
-        """The facts about a client."""
+        """Return what a client's state determines in the specification."""
         known = Known()
         known.set(spec.working, (client.lease,), state.works)
-        for place in range(client.keepalives):
-            a = client.context(place)
-            asked = place < len(state.keepalives)
-            known.set(spec.asked, (a,), asked)
-            if not asked:
+        for position in range(client.keepalives):
+            a = client.context(position)
+            is_sent = position < len(state.keepalives)
+            known.set(spec.asked, (a,), is_sent)
+            if not is_sent:
                 set_false(known, self.unconfirmed(a))
         return known
 
@@ -216,7 +227,7 @@ class Views:
 
 
 def _first_terms(state: Log) -> dict[tuple[type, int], int]:
-    """The terms in which leases were first granted and first revoked. Repeated requests have no effect."""
+    """Return the terms in which each lease was first granted and first revoked. Repeated requests have no effect."""
     first: dict[tuple[type, int], int] = {}
     for term, request in state.entries:
         if isinstance(request, LeaseGrantRequest | LeaseRevokeRequest):
@@ -234,7 +245,7 @@ def set_false(known: Known, tuples: Iterable[Fact]) -> None:
 
 
 def remembered(state: Member) -> Facts:
-    """The facts that a member relies on: its entries and its pending requests."""
+    """Return the facts that a member relies on: its entries and its pending requests."""
     return frozenset(
         [
             *((spec.granted, (x,)) for x in granted_by(state.entries)),
@@ -245,7 +256,7 @@ def remembered(state: Member) -> Facts:
 
 
 def facts(to: int, body: object) -> Iterator[Fact]:
-    """The facts that a message conveys to component `to`."""
+    """Yield the facts that a message conveys to the component `to`."""
     match body:
         case Elected(t):
             yield spec.leader, (to, t)
@@ -265,7 +276,7 @@ def facts(to: int, body: object) -> Iterator[Fact]:
 
 
 def facts_of_primary(body: object) -> Iterator[Fact]:
-    """The additional facts of a proposal that depends on the remaining time of leases."""
+    """Yield the additional facts of a proposal that depends on the remaining time of leases."""
     if isinstance(body, Proposal) and (timed := _timed(body.request, body.found)):
         yield spec.primary, (body.member, body.term if body.found is None else body.found.term)
         yield from ((spec.known, (body.member, x)) for x in timed)
@@ -278,6 +289,6 @@ def _timed(request: Request, found: Found | None) -> list[int]:
 
 
 def facts_for_log(state: Log, proposal: Proposal) -> Facts:
-    """The facts of a proposal that is appended. A forwarded one is appended by the leader."""
+    """Return the facts of a proposal that is appended. A forwarded one is appended by the leader."""
     leader = [(spec.leader, (state.leader, state.term))] if proposal.term == NO_TERM else []
     return frozenset([*facts(0, proposal), *facts_of_primary(proposal), *leader])

@@ -1,4 +1,8 @@
-"""The watches of impl/store as a system to explore: clients whose streams end, and members that apply one log at their pace.
+"""The model with which `kubeproof explore` checks that etcd's watches never lose, repeat or reorder an event.
+
+`model` assembles it. Each `member` runs the real watch code of impl/store, and applies one common log at its own pace. A `client`
+resumes its watches at any member when its stream breaks. As in etcd, a watch is "synced" if it is up to date, "unsynced" while it
+catches up from the history, and a "victim" while its response waits because the stream's channel is full.
 
 Components are `member 0`, ..., `client 0`, ..., and the `log`. A member's state is that of its server, including watches and
 streams, and the entries that it has received; a client's state is the events received by each of its watches, and the member at

@@ -1,4 +1,8 @@
-"""A client with watches on one stream. When the stream ends, the client resumes each watch after the last revision received."""
+"""A client in the model of etcd's watches. It has one stream to a member, with one or more watches on it.
+
+When the stream breaks, the client opens another at any member, and resumes each watch after the last revision that it has
+received. It keeps all received events in its state, so that `properties` can compare them with what was really written.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +34,7 @@ class Watched(NamedTuple):
     compacted: int = 0
 
     def next_revision(self, start: int) -> int:
-        """The revision at which a watch from `start` resumes: after the last one received in an event or notification."""
+        """Return the revision at which a watch from `start` resumes: after the last one in an event or notification."""
         last = self.got[-1].kv.mod_revision if self.got else 0
         return max(start, last + 1, self.progress + 1)
 
@@ -44,7 +48,7 @@ class Client(NamedTuple):
     @property
     def is_watching(self) -> bool:
         """Whether the client has a stream with a watch that is not canceled."""
-        return self.member is not None and any(not each.compacted for each in self.watches)
+        return self.member is not None and any(not watched.compacted for watched in self.watches)
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,15 +61,15 @@ class ClientComponent:
     asks: bool = False
 
     def initial(self) -> Client:
-        """No stream, and no events received."""
+        """Return a client without a stream, which has received nothing."""
         return Client((Watched(),) * len(self.requests))
 
     def events(self, state: Client) -> Iterator[Event]:
-        """Opens a stream to any member while a watch is not canceled."""
+        """Yield a progress request on an open stream, or else a new stream to each member unless all watches are canceled."""
         if state.member is not None:
             if self.asks:
                 yield REQUEST
-        elif any(not each.compacted for each in state.watches):
+        elif any(not watched.compacted for watched in state.watches):
             yield from (Event(OPEN, member) for member in range(self.members))
 
     def step(self, state: Client, event: Event) -> Step:
@@ -74,8 +78,8 @@ class ClientComponent:
             assert state.member is not None
             return Step(state, (call(state.member, RequestProgress(self.number)),), (labels.REQUESTED,))
         assert isinstance(event.argument, int)
-        wanted = Open(self.number, tuple(self._wanted(state)))
-        return Step(state._replace(member=event.argument), (call(event.argument, wanted),), (labels.OPENED,))
+        request = Open(self.number, tuple(self._wanted(state)))
+        return Step(state._replace(member=event.argument), (call(event.argument, request),), (labels.OPENED,))
 
     def receive(self, state: Client, body: Sent | Ended) -> Step:
         """Apply a response or the end of the stream."""
@@ -89,24 +93,24 @@ class ClientComponent:
         return Step(state._replace(watches=tuple(watches)), labels=(kind(response),))
 
     def _wanted(self, state: Client) -> Iterator[WatchCreateRequest]:
-        """The watches that are not canceled, as requests from the revision where they resume."""
+        """Yield a request for each watch that is not canceled, from the revision at which it resumes."""
         for request, watched in zip(self.requests, state.watches, strict=True):
             if not watched.compacted:
                 yield request._replace(start_revision=watched.next_revision(request.start_revision))
 
 
 def call(to: int, body: Hashable) -> Message:
-    """A message that is delivered synchronously."""
+    """Return a message that is delivered synchronously."""
     return Message(to, body, synchronous=True)
 
 
 def is_for(request: WatchCreateRequest, response: WatchResponse) -> bool:
-    """Whether a response is for the watch or for the whole stream."""
+    """Return whether a response is for this watch, or for the whole stream."""
     return response.watch_id in (request.watch_id, INVALID_WATCH_ID)
 
 
 def after_response(watched: Watched, response: WatchResponse) -> Watched:
-    """The client's state of a watch after a response to it."""
+    """Return the client's state of a watch after a response to it."""
     if response.events:
         return watched._replace(got=(*watched.got, *response.events), progress=0)
     if response.canceled:
@@ -116,5 +120,9 @@ def after_response(watched: Watched, response: WatchResponse) -> Watched:
 
 
 def kind(response: WatchResponse) -> str:
-    """The coverage label of a response."""
-    return labels.GOT if response.events else labels.CANCELED if response.canceled else labels.PROGRESSED
+    """Return the coverage label of a response."""
+    if response.events:
+        return labels.GOT
+    if response.canceled:
+        return labels.CANCELED
+    return labels.PROGRESSED

@@ -1,4 +1,8 @@
-"""Coverage labels of steps. Those of the store are in systems/store/model."""
+"""Coverage labels for the steps of the model of etcd's watches. Those of the store underneath are in systems/store/model.
+
+Members and clients attach these to the branches that they take, and the explorer reports those that never occurred, since a
+search that misses a branch says nothing about it. The tuples group the labels by the option that makes them possible.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,10 @@
-"""A member with its watch hub as a component. The work of etcd's watch goroutines is modelled as separate events, in any order.
+"""An etcd member in the model of watches. It runs the real store and watch hub of impl/store.
 
-The store is the one of systems/store/model: it applies the log, commits, crashes and replays entries lost in a crash. Only here,
-the records of a compaction are removed in the same step.
+In etcd, background goroutines catch up lagging watchers, retry blocked ones ("victims") and send responses. Here each of these
+is a separate event, so that the explorer tries them in every order with writes, compactions, snapshots and crashes.
+
+The store is that of systems/store/model: it applies the log, commits, crashes and replays lost entries. Unlike there, the
+records of a compaction are removed in the same step.
 """
 
 from __future__ import annotations
@@ -42,7 +45,7 @@ class WatchedMember:
     """Whether it sends progress notifications without a request."""
 
     def events(self, state: Member) -> Iterator[Event]:
-        """The events of the store and of the watch hub, and fetching a snapshot."""
+        """Yield the events of the store and of the watch hub, and the fetching of a snapshot."""
         yield from (APPLY, REPLAY)
         if self.store.crashes:
             yield from (COMMIT, CRASH)
@@ -71,8 +74,8 @@ class WatchedMember:
             after = self._after(state, lambda server: server.watches.close_stream(stream))
             return Step(after, (call(stream, Ended()),), (labels.BROKEN,))
         if event.name == RESTORE:
-            asked = call(stream_of(event), FetchSnapshot(self.store.number, state.server.revision))
-            return Step(state, (asked,)) if state.is_replayed else None
+            request = call(stream_of(event), FetchSnapshot(self.store.number, state.server.revision))
+            return Step(state, (request,)) if state.is_replayed else None
         step = self.store.step(state, event)
         if step is None or event != CRASH:
             return step
@@ -104,12 +107,12 @@ class WatchedMember:
         after = state._replace(server=server.export(NOW_MS))
         return Step(after, (call(stream_of(event), Sent(response)),), (labels.SENT,))
 
-    def _send_snapshot(self, state: Member, asked: FetchSnapshot) -> Step | None:
+    def _send_snapshot(self, state: Member, request: FetchSnapshot) -> Step | None:
         """Send a snapshot. It holds committed data only, so the backend commits first (etcd backend.go, Snapshot)."""
-        if state.server.revision <= asked.revision or not state.is_replayed:
+        if state.server.revision <= request.revision or not state.is_replayed:
             return None
         after = self._after(state, lambda server: server.backend.commit())
-        snapshot = call(asked.member, Snapshot(self.store.number, after.server.committed, state.log))
+        snapshot = call(request.member, Snapshot(self.store.number, after.server.committed, state.log))
         return Step(after, (snapshot,), (labels.SNAPSHOT_TAKEN,))
 
     def _restore_snapshot(self, state: Member, snapshot: Snapshot) -> Step:
@@ -133,7 +136,7 @@ class WatchedMember:
         return step._replace(state=state._replace(server=server.export(NOW_MS)))
 
     def _changed(self, state: Member, what: Callable[[Server], object], label: str) -> Step | None:
-        """Apply a call to the server. None if it changes nothing."""
+        """Apply a call to the server. Return None if it changes nothing."""
         after = self._after(state, what)
         return None if after == state else Step(after, labels=(label,))
 
@@ -144,16 +147,16 @@ class WatchedMember:
 
 
 def stream_of(event: Event) -> int:
-    """The event's argument: a stream or another member."""
+    """Return the event's argument, which is a stream or another member."""
     assert isinstance(event.argument, int)
     return event.argument
 
 
-def _open(server: Server, asked: Open) -> None:
-    """Open a stream. The `created` responses are sent at once: before them the client has nothing to observe."""
-    server.watches.open_stream(asked.client)
-    for request in asked.watches:
-        server.watches.request(asked.client, request)
-        (created,) = server.watches.send(asked.client)
+def _open(server: Server, opening: Open) -> None:
+    """Open a stream. The `created` responses are sent immediately, since the client can observe nothing before them."""
+    server.watches.open_stream(opening.client)
+    for request in opening.watches:
+        server.watches.request(opening.client, request)
+        (created,) = server.watches.send(opening.client)
         assert created.created
         assert not created.canceled

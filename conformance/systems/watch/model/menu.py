@@ -1,4 +1,8 @@
-"""The writes of the log and the watches of the clients."""
+"""The workload of the model of etcd's watches: which writes go into the log, and which keys the clients watch.
+
+Arbitrary writes and watches would make the state space too large. These few cover the cases that watches treat differently: one
+key or a range, several changes in one revision, a deletion, and a revision that a watch must skip.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ MIXED = (BOTH, DELETE, PUT_OTHER, PUT)
 
 
 def watches(count: int, start_revision: int, *, filters: bool, progress_notify: bool) -> tuple[WatchCreateRequest, ...]:
-    """One watch of a single key, and a second one of all keys. Clients choose the watch ids."""
+    """Return the first `count` of two watches: one of a single key, and one of all keys. Clients choose the watch ids."""
     hidden = (FilterType.NODELETE,) if filters else ()
     ranges = ((KEYS[0], b""), (KEYS[0], FROM_KEY))[:count]
     return tuple(

@@ -1,6 +1,7 @@
-"""Messages between clients and members. All are delivered synchronously: responses in flight wait in the member's stream.
+"""The messages between clients and members in the model of etcd's watches.
 
-The classes are not tuples, so that messages of different kinds are never equal.
+All are delivered synchronously. Network delay is modelled by the queue of the member's stream instead, in which responses wait.
+The classes are not named tuples, so that messages of different kinds never compare equal.
 """
 
 from __future__ import annotations

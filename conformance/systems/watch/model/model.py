@@ -1,4 +1,8 @@
-"""The watch system to explore: members that apply one log, clients that watch, and the properties checked."""
+"""The entry point of the model of etcd's watches: builds what `kubeproof explore` searches from a scenario's options.
+
+`model` creates the members, the watching clients and the scripted log of writes that replaces Raft, and selects the properties
+that apply. `WatchSystem` routes each step to its component, and `describe` formats states for counterexamples.
+"""
 
 from __future__ import annotations
 
@@ -31,12 +35,12 @@ class WatchSystem:
     log: Script
 
     def initial(self) -> tuple[Local, ...]:
-        """Empty stores, no streams and an empty log."""
-        members = (each.store.initial() for each in self.members)
-        return (*members, *(each.initial() for each in self.clients), Proposed())
+        """Return the state with empty stores, no streams and an empty log."""
+        members = (member.store.initial() for member in self.members)
+        return (*members, *(client.initial() for client in self.clients), Proposed())
 
     def events(self, component: int, state: Local) -> Iterator[Event]:
-        """The events of a component."""
+        """Yield the events of a component."""
         match state:
             case Member():
                 yield from self.members[component].events(state)
@@ -109,10 +113,32 @@ def model(
     options = Options(watch=WatchOptions(room, batch, watchers_per_sync=1), bugs=switched_on(bugs))
     requests = menu.watches(watches, start, filters=filters, progress_notify=notifications)
     script = Script(menu.MIXED if mixed else menu.PUTS)
-    has_victims = room < sum(properties.revisions_wanted(each, script.first(proposals)) for each in requests)
-    asks = progress > 0 or any_progress
+    has_victims = room < sum(properties.revisions_wanted(request, script.first(proposals)) for request in requests)
+    requests_progress = progress > 0 or any_progress
     log = members + clients
     budgets = {PROPOSALS: proposals, COMPACTIONS: compactions, CRASHES: crashes, BREAKS: breaks, SNAPSHOTS: snapshots}
+    recoverable = [properties.catches_up(requests)]
+    if any_progress:
+        recoverable.append(properties.progress_is_told(requests))
+    witnesses = (
+        (has_victims, properties.A_VICTIM),
+        (compactions, properties.A_CANCELED_WATCH),
+        (start > 2, properties.A_FUTURE_WATCH),
+        (breaks or crashes, properties.A_BROKEN_STREAM),
+        (requests_progress, properties.PROGRESS_TOLD),
+    )
+    label_groups = (
+        (True, (store_labels.APPLIED, *labels.ALWAYS)),
+        (has_victims, (labels.RETRIED,)),
+        (compactions, (store_labels.SCHEDULED, labels.CANCELED)),
+        (crashes, (store_labels.COMMITTED, *store_labels.OF_CRASHES)),
+        (crashes and compactions, (store_labels.CRASHED_WITHIN_COMPACTION,)),
+        (breaks, (labels.BROKEN,)),
+        (breaks or crashes, (labels.ENDED,)),
+        (snapshots, labels.OF_SNAPSHOTS),
+        (requests_progress, labels.OF_PROGRESS),
+        (requests_progress and notifications, (labels.NOTIFIED,)),
+    )
     return Model(
         WatchSystem(
             tuple(
@@ -124,49 +150,31 @@ def model(
                 )
                 for number in range(members)
             ),
-            tuple(ClientComponent(members + each, members, requests, asks) for each in range(clients)),
+            tuple(ClientComponent(members + number, members, requests, requests_progress) for number in range(clients)),
             script,
         ),
         (*(f"member {number}" for number in range(members)), *(f"client {number}" for number in range(clients)), "log"),
         messages_max=0,
         budgets={**budgets, PROGRESS: None if any_progress else progress},
         always=properties.always(requests),
-        recoverable=(properties.catches_up(requests), *((properties.progress_is_told(requests),) if any_progress else ())),
-        sometimes=(
-            *((properties.A_VICTIM,) if has_victims else ()),
-            *((properties.A_CANCELED_WATCH,) if compactions else ()),
-            *((properties.A_FUTURE_WATCH,) if start > 2 else ()),
-            *((properties.A_BROKEN_STREAM,) if breaks or crashes else ()),
-            *((properties.PROGRESS_TOLD,) if asks else ()),
-        ),
-        labels=(
-            store_labels.APPLIED,
-            *labels.ALWAYS,
-            *((labels.RETRIED,) if has_victims else ()),
-            *((store_labels.SCHEDULED, labels.CANCELED) if compactions else ()),
-            *((store_labels.COMMITTED, *store_labels.OF_CRASHES) if crashes else ()),
-            *((store_labels.CRASHED_WITHIN_COMPACTION,) if crashes and compactions else ()),
-            *((labels.BROKEN,) if breaks else ()),
-            *((labels.ENDED,) if breaks or crashes else ()),
-            *(labels.OF_SNAPSHOTS if snapshots else ()),
-            *(labels.OF_PROGRESS if asks else ()),
-            *((labels.NOTIFIED,) if asks and notifications else ()),
-        ),
+        recoverable=tuple(recoverable),
+        sometimes=tuple(witness for is_possible, witness in witnesses if is_possible),
+        labels=tuple(label for is_possible, group in label_groups if is_possible for label in group),
         describe=describe,
     )
 
 
 def describe(value: object) -> str:
-    """A short description of a local state or a message."""
+    """Describe a local state or a message in one line."""
     match value:
         case Member(server, log):
             at = f"revision {server.revision}, compacted {server.compact_revision}, {value.applied} of {len(log)} applied"
             return "; ".join([at, *map(_stream, server.watches)])
         case Client(watches, member):
             at = "no stream" if member is None else f"stream at member {member}"
-            return "; ".join([at, *(f"watch {id_} {_watched(each)}" for id_, each in enumerate(watches, start=1))])
+            return "; ".join([at, *(f"watch {id_} {_watched(watched)}" for id_, watched in enumerate(watches, start=1))])
         case Open(_, requests):
-            return ", ".join(f"watch {each.watch_id} from {each.start_revision}" for each in requests)
+            return ", ".join(f"watch {request.watch_id} from {request.start_revision}" for request in requests)
         case Sent(response):
             return f"watch {response.watch_id}: {_contents(response.events, _revision(response), response.compact_revision)}"
         case FetchSnapshot(_, revision):
@@ -181,17 +189,23 @@ def describe(value: object) -> str:
 
 
 def _stream(state: StreamState) -> str:
-    """`watch 1 unsynced from 3, waiting: 2 a`"""
-    watchers = ", ".join(f"watch {each.watch.id} {each.group.name.lower()} from {each.min_revision}" for each in state.watchers)
-    waiting = [_contents(each.events, each.revision, each.compact_revision) for each in state.waiting if isinstance(each, Queued)]
+    """Describe a stream, like `watch 1 unsynced from 3, waiting: 2 a`."""
+    watchers = ", ".join(
+        f"watch {watcher.watch.id} {watcher.group.name.lower()} from {watcher.min_revision}" for watcher in state.watchers
+    )
+    waiting = [
+        _contents(queued.events, queued.revision, queued.compact_revision)
+        for queued in state.waiting
+        if isinstance(queued, Queued)
+    ]
     return f"{watchers}, waiting: {', '.join(waiting) or 'nothing'}"
 
 
 def _watched(watched: Watched) -> str:
-    """`has 2 a, 3 a, progress 4`"""
-    told = f", progress {watched.progress}" if watched.progress else ""
+    """Describe what a watch has received, like `has 2 a, 3 a, progress 4`."""
+    progress = f", progress {watched.progress}" if watched.progress else ""
     canceled = f", canceled at {watched.compacted}" if watched.compacted else ""
-    return f"has {_events(watched.got) or 'nothing'}{told}{canceled}"
+    return f"has {_events(watched.got) or 'nothing'}{progress}{canceled}"
 
 
 def _contents(events: Sequence[store.Event], revision: int, compact_revision: int) -> str:

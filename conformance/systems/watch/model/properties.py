@@ -1,6 +1,8 @@
-"""Properties of watches: the events that clients received, compared with the history of the log (systems/store/model/history.py).
+"""The guarantees of etcd's watch API (etcd.io/docs, learning/api_guarantees), as properties for `kubeproof explore`.
 
-The names are those of models/watch.py; the properties are etcd's API guarantees (etcd.io/docs, learning/api_guarantees).
+In every state, the events that each client has received are compared with the history that the log implies, which is computed
+without the watch code (systems/store/model/history.py). The name of each function in `PROMISES` is the id of its property, as
+in models/watch.py. The recovery properties say that no watch gets stuck, and the witnesses are states that a search must reach.
 """
 
 from __future__ import annotations
@@ -26,43 +28,48 @@ Promise = Callable[[WatchCreateRequest, Watched, Log], bool]
 
 
 def wants(request: WatchCreateRequest, event: Event) -> bool:
-    """Whether an event is in the watch's range and passes its filters."""
+    """Return whether an event is in the watch's range and passes its filters."""
     key = request.key
     end = end_of(request.range_end)
-    in_range = event.kv.key == key if end is None else key <= event.kv.key and (not end or event.kv.key < end)
+    if end is None:
+        in_range = event.kv.key == key
+    else:
+        in_range = key <= event.kv.key and (not end or event.kv.key < end)  # An empty end means no upper bound.
     hidden = FilterType.NODELETE if event.type is EventType.DELETE else FilterType.NOPUT
     return in_range and hidden not in request.filters
 
 
 @lru_cache(maxsize=1 << 16)
 def wanted(request: WatchCreateRequest, log: Log, until: int | None = None) -> tuple[Event, ...]:
-    """All events of a log that match a watch, from its start revision; with `until`, up to that revision."""
-    made = history(log)
-    last = made.revision if until is None else until
-    events = map(event_of, made.since(request.start_revision))
+    """Return the events of a log that match a watch, from its start revision and, with `until`, up to that revision."""
+    changes = history(log)
+    last = changes.revision if until is None else until
+    events = map(event_of, changes.since(request.start_revision))
     return tuple(event for event in events if event.kv.mod_revision <= last and wants(request, event))
 
 
 def revisions_wanted(request: WatchCreateRequest, log: Log) -> int:
-    """The number of revisions with an event that matches a watch."""
+    """Count the revisions with an event that matches a watch."""
     return len({event.kv.mod_revision for event in wanted(request, log)})
 
 
 def event_of(change: Change) -> Event:
-    """The event that watches send for a change."""
+    """Return the event that watches send for a change."""
     record = change.record
     return Event(EventType.DELETE if is_tombstone(record) else EventType.PUT, record, None)
 
 
 def has_all(request: WatchCreateRequest, watched: Watched, log: Log, until: int) -> bool:
-    """Whether the client has received all matching events up to a revision."""
+    """Return whether the client has received all matching events up to a revision."""
     return set(wanted(request, log, until)) <= set(watched.got)
 
 
 def from_start_revision(request: WatchCreateRequest, watched: Watched, _: Log) -> bool:
     """No event and no notification has a revision before the requested start."""
-    told = [event.kv.mod_revision for event in watched.got] + [watched.progress] * (watched.progress > 0)
-    return all(revision >= request.start_revision for revision in told)
+    revisions = [event.kv.mod_revision for event in watched.got]
+    if watched.progress > 0:
+        revisions.append(watched.progress)
+    return all(revision >= request.start_revision for revision in revisions)
 
 
 def only_what_is_wanted(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
@@ -105,8 +112,8 @@ def resumable(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
 
 def canceled_only_if_compacted(request: WatchCreateRequest, watched: Watched, log: Log) -> bool:
     """The revision where the watch would resume is compacted."""
-    going_on = watched.next_revision(request.start_revision)
-    return not watched.compacted or going_on < watched.compacted <= history(log).compact_revision
+    resumes_at = watched.next_revision(request.start_revision)
+    return not watched.compacted or resumes_at < watched.compacted <= history(log).compact_revision
 
 
 PROMISES: dict[Promise, str] = {
@@ -134,17 +141,21 @@ class Kept:
         """Evaluate the property for a client and the log, which is the later component; True for other components."""
         if not isinstance(client, Client) or not isinstance(log, Proposed):
             return True
-        return all(self.promise(*each, log.log) for each in zip(self.requests, client.watches, strict=True))
+        return all(self.promise(*watch, log.log) for watch in zip(self.requests, client.watches, strict=True))
 
 
 def always(requests: tuple[WatchCreateRequest, ...]) -> tuple[Property, ...]:
-    """The invariants of the model."""
-    return tuple(Property(each.__name__, says, Kept(each, requests), 2, ascending=True) for each, says in PROMISES.items())
+    """Return the invariants of the model."""
+    return tuple(
+        Property(guarantee.__name__, sentence, Kept(guarantee, requests), 2, ascending=True)
+        for guarantee, sentence in PROMISES.items()
+    )
 
 
 # ---- what must stay reachable
 
 WITHOUT = (PROPOSALS, COMPACTIONS, CRASHES, BREAKS, SNAPSHOTS)
+"""Recovery must not need further writes or faults."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,7 +181,7 @@ class Informed:
         """
         revision = _revision(states)
         watching = [client for client in clients(states) if client.is_watching]
-        starts = [each.watch.start_revision for client in watching for each in _watchers(states, client)]
+        starts = [watcher.watch.start_revision for client in watching for watcher in _watchers(states, client)]
         return bool(watching) and all(start <= revision for start in starts)
 
     def are_told(self, *states: Local) -> bool:
@@ -185,39 +196,39 @@ class Informed:
 
 
 def clients(states: Sequence[Local]) -> list[Client]:
-    """The clients among the components."""
-    return [each for each in states if isinstance(each, Client)]
+    """Return the clients among the components."""
+    return [state for state in states if isinstance(state, Client)]
 
 
 def _log(states: Sequence[Local]) -> Log:
-    """The log, which is the last component."""
+    """Return the log, which is the last component."""
     log = states[-1]
     assert isinstance(log, Proposed)
     return log.log
 
 
 def _revision(states: Sequence[Local]) -> int:
-    """The revision after the whole log."""
+    """Return the revision after the whole log."""
     return history(_log(states)).revision
 
 
 def _watchers(states: Sequence[Local], client: Client) -> list[WatcherState]:
-    """A client's watches that are not canceled, in the state of its member."""
+    """Return the member's watchers for those of a client's watches that are not canceled."""
     assert client.member is not None
     member = states[client.member]
     assert isinstance(member, Member)
     own = next(stream for stream in member.server.watches if states[stream.id] is client)
-    return [each for each in own.watchers if each.group is not Group.COMPACTED]
+    return [watcher for watcher in own.watchers if watcher.group is not Group.COMPACTED]
 
 
 def catches_up(requests: tuple[WatchCreateRequest, ...]) -> Recoverable:
-    """No client gets stuck."""
+    """Return the property that no client gets stuck."""
     sentence = "Every client can receive all events, or is notified that they are compacted."
     return Recoverable("catches_up", sentence, Informed(requests).have_all, without=(*WITHOUT, PROGRESS))
 
 
 def progress_is_told(requests: tuple[WatchCreateRequest, ...]) -> Recoverable:
-    """For models where progress may be requested any number of times."""
+    """Return the property that a progress request can be served. The model must allow any number of them."""
     informed = Informed(requests)
     sentence = "A client that requests progress on a stream with synced watches can receive a notification."
     return Recoverable("progress_is_told", sentence, informed.are_told, informed.are_in_time, WITHOUT)
@@ -227,32 +238,32 @@ def progress_is_told(requests: tuple[WatchCreateRequest, ...]) -> Recoverable:
 
 
 def has_group(group: Group) -> Callable[[Local], bool]:
-    """A predicate: a member has a watcher in the group."""
+    """Return the predicate that a member has a watcher in the group."""
 
     def has(state: Local) -> bool:
         if not isinstance(state, Member):
             return False
-        return any(each.group is group for stream in state.server.watches for each in stream.watchers)
+        return any(watcher.group is group for stream in state.server.watches for watcher in stream.watchers)
 
     return has
 
 
 def waits(state: Local) -> bool:
-    """Whether a watch waits for a revision that its member has not reached yet."""
+    """Return whether a watch waits for a revision beyond its member's next one."""
     if not isinstance(state, Member):
         return False
-    starts = [each.watch.start_revision for stream in state.server.watches for each in stream.watchers]
+    starts = [watcher.watch.start_revision for stream in state.server.watches for watcher in stream.watchers]
     return any(start > state.server.revision + 1 for start in starts)
 
 
 def is_told(state: Local) -> bool:
-    """Whether a client has received a progress notification."""
-    return isinstance(state, Client) and any(each.progress for each in state.watches)
+    """Return whether a client has received a progress notification."""
+    return isinstance(state, Client) and any(watched.progress for watched in state.watches)
 
 
 def has_resumed(state: Local) -> bool:
-    """Whether a client with events has no stream."""
-    return isinstance(state, Client) and state.member is None and any(each.got for each in state.watches)
+    """Return whether a client that has received events has no stream."""
+    return isinstance(state, Client) and state.member is None and any(watched.got for watched in state.watches)
 
 
 A_VICTIM = Property("a_victim", "A watcher's response waits until the channel has capacity.", has_group(Group.VICTIM))

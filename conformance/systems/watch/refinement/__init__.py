@@ -1,1 +1,5 @@
-"""The map from watch states to the specification `watch`, and the actions that a local step may refine."""
+"""The refinement mapping from the model of etcd's watches to the proven specification, models/watch.py.
+
+With it, `kubeproof explore` checks that each step of the implementation is a sequence of the specification's actions. `watch`
+is the entry point, `views` abstracts a member's state, and `steps` derives the actions that a step should correspond to.
+"""

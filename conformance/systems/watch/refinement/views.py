@@ -1,7 +1,11 @@
-"""The view of a member in models/watch.py: its revisions, and for each watch the group, responses in flight and pending events.
+"""Reduces the state of an etcd member to what the specification of watches, models/watch.py, speaks of.
 
-A watch counts as canceled once its client has received the cancellation. Until then it is unsynced, and may still resume at
-another member.
+This is part of the refinement mapping (see `watch`). A view has the member's revisions, and for each watcher its group (synced,
+unsynced, victim or compacted), its pending events and its responses in flight. The implementation queues responses per stream,
+but the specification per watcher. So each response is assigned a position ("place"), which it keeps throughout a step.
+
+A watch counts as canceled only once its client has received the cancellation. Until then it is unsynced, and may still resume
+at another member.
 """
 
 from __future__ import annotations
@@ -24,7 +28,7 @@ Watcher = tuple[int, int]
 Changes = frozenset[tuple[int, bytes]]
 """Revisions and keys."""
 Places = Mapping[int, Sequence[int]]
-"""For each stream, the places of the responses waiting on it."""
+"""For each stream, the positions of the responses that wait on it."""
 
 
 class Response(NamedTuple):
@@ -60,77 +64,79 @@ class MemberView(NamedTuple):
     watchers: tuple[WatcherView, ...]
 
     def watcher(self, watcher: Watcher) -> WatcherView | None:
-        """The watch, if this member serves its stream."""
-        return next((each for each in self.watchers if each.watcher == watcher), None)
+        """Return the view of a watch, or None if this member does not serve its stream."""
+        return next((served for served in self.watchers if served.watcher == watcher), None)
 
 
-def view(number: int, state: Member, room: int, places: Places) -> MemberView:
-    """The view of a member's state, where a stream has room for `room` responses."""
+def view(number: int, state: Member, capacity: int, positions: Places) -> MemberView:
+    """Return the view of a member whose streams each buffer up to `capacity` responses."""
     server = state.server
     return MemberView(
         number,
         server.revision,
         max(server.compact_revision, REVISION_0),
         removed(server.written, state.log[: state.applied]),
-        tuple(_watcher(stream, each, room, places[stream.id]) for stream in server.watches for each in stream.watchers),
+        tuple(
+            _watcher(stream, watcher, capacity, positions[stream.id]) for stream in server.watches for watcher in stream.watchers
+        ),
     )
 
 
 def removed(records: Committed, log: Log) -> Changes:
-    """Changes whose records were removed."""
+    """Return the changes whose records a compaction has removed."""
     kept = {(main, record.key) for (main, _), record in records.key}
     return frozenset({(main, record.key) for (main, _), record in history(log).changes} - kept)
 
 
-def _watcher(stream: StreamState, state: WatcherState, room: int, places: Sequence[int]) -> WatcherView:
+def _watcher(stream: StreamState, state: WatcherState, capacity: int, positions: Sequence[int]) -> WatcherView:
     watch = state.watch
     pending = () if state.pending is None else state.pending.events
-    cancellation = next((at for at, each in enumerate(stream.waiting) if _cancels(each, watch.id)), None)
-    in_flight = state.group is Group.COMPACTED and cancellation is not None
-    is_told = state.group is Group.COMPACTED and cancellation is None
+    cancellation = next((at for at, response in enumerate(stream.waiting) if _cancels(response, watch.id)), None)
+    is_cancellation_in_flight = state.group is Group.COMPACTED and cancellation is not None
+    is_canceled = state.group is Group.COMPACTED and cancellation is None
     return WatcherView(
         (stream.id, watch.id),
-        Group.UNSYNCED if in_flight else state.group,
+        Group.UNSYNCED if is_cancellation_in_flight else state.group,
         state.min_revision,
-        sum(isinstance(each, Queued) for each in stream.waiting) >= room,
+        sum(isinstance(response, Queued) for response in stream.waiting) >= capacity,
         changes(event for event in pending if event.type not in watch.hidden),
-        () if is_told else tuple(_responses(watch.id, stream.waiting[:cancellation], places)),
+        () if is_canceled else tuple(_responses(watch.id, stream.waiting[:cancellation], positions)),
     )
 
 
-def _responses(watch_id: int, waiting: Iterable[Queued | WatchResponse], places: Sequence[int]) -> Iterator[Response]:
-    """The responses waiting for a watch or for the whole stream."""
-    for each, place in zip(waiting, places, strict=False):
-        if each.watch_id in (watch_id, INVALID_WATCH_ID):
-            yield Response(place, changes(each.events), 0 if each.events else _revision(each))
+def _responses(watch_id: int, waiting: Iterable[Queued | WatchResponse], positions: Sequence[int]) -> Iterator[Response]:
+    """Yield the responses that wait for this watch, or for the whole stream."""
+    for response, position in zip(waiting, positions, strict=False):
+        if response.watch_id in (watch_id, INVALID_WATCH_ID):
+            yield Response(position, changes(response.events), 0 if response.events else _revision(response))
 
 
 def changes(events: Iterable[Event]) -> Changes:
-    """The revisions and keys of events."""
+    """Return the revisions and keys of events."""
     return frozenset((event.kv.mod_revision, event.kv.key) for event in events)
 
 
-def _revision(each: Queued | WatchResponse) -> int:
-    if isinstance(each, Queued):
-        return each.revision
-    assert each.header is not None
-    return each.header.revision
+def _revision(response: Queued | WatchResponse) -> int:
+    if isinstance(response, Queued):
+        return response.revision
+    assert response.header is not None
+    return response.header.revision
 
 
-def _cancels(each: Queued | WatchResponse, watch_id: int) -> bool:
-    return each.watch_id == watch_id and each.compact_revision != 0
+def _cancels(response: Queued | WatchResponse, watch_id: int) -> bool:
+    return response.watch_id == watch_id and response.compact_revision != 0
 
 
-# ---- places
+# ---- positions
 
 
 def places_before(state: Member) -> Places:
-    """The places before a step, counted from 1 on each stream."""
+    """Return the positions before a step, counted from 1 on each stream."""
     return {stream.id: range(1, len(stream.waiting) + 1) for stream in state.server.watches}
 
 
 def places_after(before: Member, after: Member, sent: int | None, *, together: bool) -> Places:
-    """The places after a step. Old responses keep theirs; new ones follow in order, or share one place if sent `together`.
+    """Return the positions after a step. Old responses keep theirs. New ones follow in order, or share one if sent `together`.
 
     `sent` is the stream whose first response was delivered.
     """
@@ -138,18 +144,23 @@ def places_after(before: Member, after: Member, sent: int | None, *, together: b
     free = last_place(before) + 1
     found: dict[int, Sequence[int]] = {}
     for stream in after.server.watches:
-        kept = list(waited.get(stream.id, ()))[stream.id == sent :]
+        kept = list(waited.get(stream.id, ()))
+        if stream.id == sent:
+            kept = kept[1:]
         new = stream.waiting[len(kept) :]
-        found[stream.id] = [*kept, *(_together(new, free) if together else range(free, free + len(new)))]
-        free += 0 if together else len(new)
+        if together:
+            found[stream.id] = [*kept, *_together(new, free)]
+        else:
+            found[stream.id] = [*kept, *range(free, free + len(new))]
+            free += len(new)
     return found
 
 
 def _together(new: Sequence[Queued | WatchResponse], free: int) -> list[int]:
-    """One place for all, except that several responses to the same watch get successive places."""
-    return [free + sum(each.watch_id == before.watch_id for before in new[:at]) for at, each in enumerate(new)]
+    """Give all new responses the same position, except that several to the same watch get successive ones."""
+    return [free + sum(response.watch_id == earlier.watch_id for earlier in new[:at]) for at, response in enumerate(new)]
 
 
 def last_place(before: Member) -> int:
-    """The last place in use."""
+    """Return the last position in use on any stream."""
     return max((len(stream.waiting) for stream in before.server.watches), default=0)
