@@ -1,4 +1,12 @@
-"""The search of a world: breadth first, stage by stage, and by walks where that does not finish."""
+"""The explicit-state search of `kubeproof manifests`, for one group of workloads under one event.
+
+An event consists of stages, such as the installation and then a drain. Each stage is searched breadth first over canonical
+states, so that counterexamples are short, and each of its converged states starts the next stage. The edges are kept in order
+to find livelocks: states from which no converged state can be reached.
+
+A search stops when its effort is exhausted, and can be resumed. For state spaces that are too large, it can also take single
+walks (`walkers`), which find violations but prove nothing. `examination` decides which of the two runs when.
+"""
 
 from __future__ import annotations
 
@@ -44,14 +52,14 @@ class _Graph:
     states: list[State] = field(default_factory=list)
     numbers: dict[State, int] = field(default_factory=dict)
     parents: array[int] = field(default_factory=lambda: array("i"))
-    """For a first state, the inverted number of the state at rest in the stage before."""
+    """The predecessor of each state. For a first state it is `~n`, where n is the converged state of the previous stage."""
     sources: array[int] = field(default_factory=lambda: array("i"))
     targets: array[int] = field(default_factory=lambda: array("i"))
     at_rest: list[int] = field(default_factory=list)
     expanded: int = 0
 
     def number(self, state: State, parent: int) -> int:
-        """The number of a state, which may be new."""
+        """Return the number of a state, and add the state if it is new."""
         number = self.numbers.setdefault(state, len(self.states))
         if number == len(self.states):
             self.states.append(state)
@@ -59,21 +67,21 @@ class _Graph:
         return number
 
     def first_restless(self) -> int | None:
-        """The first state from which no state at rest can be reached, nor one whose moves are unknown."""
-        before: list[list[int]] = [[] for _ in self.states]
+        """Return the first state that can reach neither a converged state nor an unexpanded one, by backward reachability."""
+        predecessors: list[list[int]] = [[] for _ in self.states]
         for source, target in zip(self.sources, self.targets, strict=True):
-            before[target].append(source)
+            predecessors[target].append(source)
         stack = [*self.at_rest, *range(self.expanded, len(self.states))]
-        may_rest = set(stack)
+        may_converge = set(stack)
         while stack:
-            new = {*before[stack.pop()]} - may_rest
-            may_rest |= new
+            new = {*predecessors[stack.pop()]} - may_converge
+            may_converge |= new
             stack += new
-        return next((number for number in range(self.expanded) if number not in may_rest), None)
+        return next((number for number in range(self.expanded) if number not in may_converge), None)
 
 
 class Search:
-    """Looks for violations in a world. It can go on after its effort was exhausted."""
+    """Looks for violations in a `World`. It can be resumed after its effort was exhausted."""
 
     def __init__(self, world: World) -> None:
         self.world = world
@@ -89,18 +97,18 @@ class Search:
         self._directed = list_directed(world)
 
     def violations(self, stage: int, state: State, *, is_at_rest: bool) -> Sequence[Violation]:
-        """The violations in a state. Those of the installation count only if that is the event."""
+        """Return the violations in a state. Those during the installation count only if that is the whole event."""
         always = self.judge.always(state) if stage else ()
         if is_at_rest and (stage or len(self.stages) == 1):
             return [*always, *self.judge.at_rest(state, self.stages[stage])]
         return always
 
     def has_found(self, wanted: Collection[Finding] | None) -> bool:
-        """Whether nothing is left to look for. None stands for all that there may be."""
-        return self.findings.is_complete or (wanted is not None and all(each in self.findings.paths for each in wanted))
+        """Whether nothing is left to look for. If `wanted` is None, that takes a complete search."""
+        return self.findings.is_complete or (wanted is not None and all(finding in self.findings.paths for finding in wanted))
 
     def breadth_first(self, wanted: Collection[Finding] | None) -> None:
-        """Go on until all is found. Raises Exhausted."""
+        """Continue the breadth-first search until it is complete, or has found all that is `wanted`. Raises Exhausted."""
         while not self.has_found(wanted):
             stage = len(self._graphs) - 1
             graph = self._graphs[-1]
@@ -134,8 +142,8 @@ class Search:
             path.append([state])
             for _ in range(WALK_STEPS * (self.world.terminating_max + len(state.nodes))):
                 move = walker.choose(moves.sources(state))
-                is_at_rest = move is None or not (move.is_certain or any(each.is_certain for each in moves.necessary(state)))
-                self._note(self.violations(stage, state, is_at_rest=is_at_rest), path)
+                has_converged = move is None or not (move.is_certain or any(other.is_certain for other in moves.necessary(state)))
+                self._note(self.violations(stage, state, is_at_rest=has_converged), path)
                 if self.has_found(wanted):
                     return sum(map(len, path))
                 if move is None:
@@ -147,10 +155,11 @@ class Search:
         return sum(map(len, path))
 
     def _note(self, violations: Iterable[Violation], path: Path) -> None:
-        for each in violations:
-            known = self.findings.paths.get((each.property, each.subject))
+        """Record the path to each violation, unless one that is as short is known."""
+        for violation in violations:
+            known = self.findings.paths.get((violation.property, violation.subject))
             if known is None or sum(map(len, known)) > sum(map(len, path)):
-                self.findings.paths[each.property, each.subject] = [[*states] for states in path]
+                self.findings.paths[violation.property, violation.subject] = [[*states] for states in path]
 
     def _expand(self, stage: int, graph: _Graph, wanted: Collection[Finding] | None) -> None:
         necessary = self.moves[stage].necessary
@@ -160,16 +169,15 @@ class Search:
             number = graph.expanded
             state = graph.states[number]
             moves = necessary(state)
-            is_at_rest = not any(move.is_certain for move in moves)
-            new = [
-                each
-                for each in self.violations(stage, state, is_at_rest=is_at_rest)
-                if (each.property, each.subject) not in paths
-            ]
+            # Pods of other groups might prevent an uncertain move, so the cluster may also stay as it is.
+            has_converged = not any(move.is_certain for move in moves)
+            violations = self.violations(stage, state, is_at_rest=has_converged)
+            new = [violation for violation in violations if (violation.property, violation.subject) not in paths]
             for move in moves:
                 graph.sources.append(number)
                 graph.targets.append(graph.number(canonical(move.state), number))
-            graph.at_rest += [number] * is_at_rest
+            if has_converged:
+                graph.at_rest.append(number)
             graph.expanded += 1
             self.findings.states += 1
             if new:
@@ -178,7 +186,7 @@ class Search:
                     return
 
     def _find_restless(self, graph: _Graph) -> None:
-        """An installation that never comes to rest counts for every event, as none could begin."""
+        """Record a livelock of a stage. One in the installation counts for every event, since none could start."""
         if RESTLESS not in self.findings.paths and (number := graph.first_restless()) is not None:
             self.findings.paths[RESTLESS] = self._path(number)
 
@@ -192,9 +200,9 @@ class Search:
         self._graphs.append(graph)
 
     def _begun(self, state: State, stage: int) -> State:
-        begun = self.judge.begin(state, self.stages[stage])
-        self.findings.promises.add(begun.promise)
-        return begun
+        first = self.judge.begin(state, self.stages[stage])
+        self.findings.promises.add(first.promise)
+        return first
 
     def _path(self, number: int) -> Path:
         path: Path = []

@@ -1,4 +1,9 @@
-"""Walkers choose the steps of a walk. They find violations in worlds that are too large to search, and clear nothing."""
+"""Strategies for single walks through a state space that is too large for `kubeproof manifests` to search.
+
+A `Walker` picks one move in each state. Uniform random choices almost never hit the bad cases, which need, say, all pods on one
+node and every replacement slow. So `Directed` and `Halfway` build such worst cases on purpose, and `Erratic` makes random kinds
+of actors slow or fast for a whole walk. A walk can find a violation, but never proves that there is none.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +25,7 @@ HASTY = ("event", "nodes", CONTROLLERS, "terminating", "scheduler", "running")
 PATIENT = ("scheduler", "running", "terminating", "event", CONTROLLERS, "nodes")
 """Each pod is replaced before the next one is removed."""
 GOES_ON = 10
-"""So much more likely does a random walk upgrade another node than it ends the upgrade."""
+"""How much more likely a random walk is to upgrade another node than to end the upgrade."""
 WAYS_MAX = 50
 """A random walk chooses among the first so many ways of a controller to break a tie."""
 
@@ -33,9 +38,9 @@ class Walker(Protocol):
 
 
 class Directed:
-    """Lets the first actor of an order act that can, puts pods on as few nodes as it can, and disrupts the fullest ones.
+    """Always runs the first enabled actor of a fixed order, packs pods on few nodes, and disrupts the fullest nodes.
 
-    With many pods, chance hardly ever gives such a run.
+    With many pods, random choices hardly ever produce such a run.
     """
 
     def __init__(self, world: World, order: Sequence[str]) -> None:
@@ -50,7 +55,8 @@ class Directed:
         for kind, source in _sort(sources, self._order):
             if kind == "event":
                 move = max(source, key=self._count_disrupted, default=None)
-                self._disruptions += move is not None
+                if move is not None:
+                    self._disruptions += 1
             elif kind == "nodes" and self._disruptions >= len(self._world.topology.nodes):
                 move = _end_upgrade(source)
             else:
@@ -81,7 +87,8 @@ class Halfway:
                 move = min(source, key=self._measure_crowding, default=None)
             elif kind == "event":
                 move = min(source, key=self._measure_distance, default=None)
-                self._disruptions += move is not None
+                if move is not None:
+                    self._disruptions += 1
             elif kind == "nodes" and 2 * self._disruptions >= len(self._world.topology.nodes):
                 move = _end_upgrade(source)
             else:
@@ -101,15 +108,16 @@ class Halfway:
 
 
 def _sort(sources: Sources, order: Sequence[str]) -> Sources:
-    return sorted(sources, key=lambda each: order.index(each[0] if each[0] in order else CONTROLLERS))
+    return sorted(sources, key=lambda source: order.index(source[0] if source[0] in order else CONTROLLERS))
 
 
 def _end_upgrade(moves: Iterable[Move]) -> Move | None:
-    return min(moves, key=lambda each: len(each.state.agenda), default=None)
+    """Return the move that leaves the least to do, which is the one that ends the upgrade."""
+    return min(moves, key=lambda move: len(move.state.agenda), default=None)
 
 
 def list_directed(world: World) -> list[Callable[[], Walker]]:
-    """Return what starts each walk that is worth taking before the random ones."""
+    """Return a factory for each walk that is worth taking before the random ones."""
     return [partial(Directed, world, HASTY), partial(Directed, world, PATIENT), partial(Halfway, world)]
 
 
@@ -130,9 +138,10 @@ class Erratic:
         for kind, _ in sources:
             if kind not in self._speeds:
                 self._speeds[kind] = random.choice((0.02, 1, 1, 50))
-        for kind, source in sorted(sources, key=lambda each: random.expovariate(self._speeds[each[0]])):
+        # The actors race, each with an exponentially distributed delay.
+        for kind, source in sorted(sources, key=lambda entry: random.expovariate(self._speeds[entry[0]])):
             if moves := [*islice(source, WAYS_MAX if kind.endswith("-controller") else None)]:
                 self._effort.spend(len(moves))
-                most = max(len(each.state.agenda) for each in moves)
-                return random.choices(moves, [GOES_ON if len(each.state.agenda) == most else 1 for each in moves])[0]
+                most = max(len(move.state.agenda) for move in moves)
+                return random.choices(moves, [GOES_ON if len(move.state.agenda) == most else 1 for move in moves])[0]
         return None

@@ -1,1 +1,12 @@
-"""The steps that can be taken in a state, by actor: controllers, the scheduler, kubelets, events, and leaders that fail."""
+"""The transitions of the model behind `kubeproof manifests`. Each is a `Move` from one compact state to the next.
+
+`starting` builds the initial state, and `moves` collects the moves of a state from one module per actor:
+
+- `reconciling`: the workload controllers
+- `placing`: the scheduler and the volume provisioner
+- `running`, `probing`: kubelets and readiness probes
+- `disrupting`: users, autoscalers, `kubectl drain` and node failures
+- `failing_over`: the loss of a leader
+
+`admitting` then drops the moves that a webhook rejects. What a controller or the scheduler decides comes from `world/`.
+"""

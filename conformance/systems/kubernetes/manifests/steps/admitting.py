@@ -1,4 +1,9 @@
-"""The requests of a move, which a webhook may reject. Those that create pods are admitted one by one, in reconciling.py."""
+"""Filters out the moves that an unavailable admission webhook would reject.
+
+A webhook with `failurePolicy: Fail` blocks the requests that it intercepts while its own pods are down. This module maps each
+move to the API requests behind it, such as a binding or an eviction, and checks them with `world.gates`. A rejected move is
+simply not possible in that state; its sender retries later. Pod creations are admitted one by one, in `reconciling`.
+"""
 
 from __future__ import annotations
 
@@ -38,15 +43,16 @@ def find_rejected(world: World, state: State, move: Move) -> Write | None:
 
 
 def _requests(world: World, move: Move) -> Iterator[tuple[webhooks.Operation, Template | int]]:
+    """Yield the requests behind a move, each with the template of its pod or the number of its workload."""
     for change in move.changes:
         if isinstance(change, PodChange):
             if change.verb in OF_PODS:
                 yield OF_PODS[change.verb], world.templates.of(change.before)
             continue
         kind, namespace, name = change.target
-        is_of_set = kind == "ReplicaSet" and change.verb in OF_REPLICA_SETS
+        writes_replica_set = kind == "ReplicaSet" and change.verb in OF_REPLICA_SETS
         for number, workload in enumerate(world.group.workloads):
             if change.verb == "apply" and workload.ref == change.target:
                 yield webhooks.APPLY, number
-            elif is_of_set and workload.ref == ("Deployment", namespace, name.rpartition("-")[0]):
+            elif writes_replica_set and workload.ref == ("Deployment", namespace, name.rpartition("-")[0]):
                 yield OF_REPLICA_SETS[change.verb], number

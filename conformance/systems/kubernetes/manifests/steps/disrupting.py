@@ -1,4 +1,9 @@
-"""Steps of events: what users, autoscalers, `kubectl drain` and failures do."""
+"""The moves that make up an event: applying a version, autoscaling, `kubectl drain`, and the loss of nodes.
+
+When a stage starts, everything that it will do is put on the state's *agenda* (`agenda_of`). Each entry can then fire at any
+time, and on any node (`event_moves`), so the search covers every timing. `node_moves` continues what has been started: a drain
+evicts pods as far as their budgets allow, and the control plane eventually notices a dead node.
+"""
 
 from __future__ import annotations
 
@@ -43,23 +48,27 @@ FAULT = "fault"
 
 
 def agenda_of(world: World, stage: Stage) -> tuple[Due, ...]:
-    """All that is to happen in a stage."""
-    earlier = world.scope.stages[: [each is stage for each in world.scope.stages].index(True)]
-    versions = [[INSTALLED, *[version for each in earlier for version in each.versions]][-1], *stage.versions]
+    """Return everything that is to happen in a stage."""
+    # Two stages may be equal, as in `drain,drain`, so this one is looked up by identity.
+    position = [other is stage for other in world.scope.stages].index(True)
+    applied = [INSTALLED, *[version for earlier in world.scope.stages[:position] for version in earlier.versions]]
+    versions = [applied[-1], *stage.versions]
     agenda = []
     for number, workload in enumerate(world.group.workloads):
         for old, new in pairwise(versions):
-            agenda += [Due("apply", number, new)] * workload.is_changed(old, new)
-        agenda += [Due("scale_up", number)] * bool(workload.limits and "scale" in stage.events)
+            if workload.is_changed(old, new):
+                agenda.append(Due("apply", number, new))
+        if workload.limits and "scale" in stage.events:
+            agenda.append(Due("scale_up", number))
         # A budget counts the pod of another run only for evictions. A hook runs with each new version.
         is_due = workload.is_recurring and (workload.ref.kind == "CronJob" or stage.versions)
         if is_due and {"drain", "upgrade"} & {*stage.events}:
             agenda.append(Due("run", number))
-    return *agenda, *[Due(each) for each in stage.events if each in (*FAULTS, "failover")]
+    return *agenda, *[Due(event) for event in stage.events if event in (*FAULTS, "failover")]
 
 
 def event_moves(world: World, state: State, nodes: Sequence[int]) -> Iterator[Move]:
-    """The moves with which parts of the event begin, at some of the nodes."""
+    """Yield the moves that start an entry of the agenda. Drains and node failures may hit any of the given nodes."""
     applying = set()
     for index, due in enumerate(state.agenda):
         rest = state._replace(agenda=(*state.agenda[:index], *state.agenda[index + 1 :]))
@@ -76,6 +85,7 @@ def event_moves(world: World, state: State, nodes: Sequence[int]) -> Iterator[Mo
         elif due.event == "drain":
             yield from _cordoned(world, rest, nodes, DRAINING)
         elif due.event == "upgrade" and UPGRADING not in _phases(world, state):
+            # An upgrade stays on the agenda, for the next node.
             yield from _cordoned(world, state, nodes, UPGRADING)
         elif due.event == "node_loss":
             yield from [_failed(world, rest, [node], ()) for node in nodes if world.hosts.phase(state, node) < DEAD]
@@ -84,7 +94,7 @@ def event_moves(world: World, state: State, nodes: Sequence[int]) -> Iterator[Mo
 
 
 def node_moves(world: World, state: State) -> Iterator[Move]:
-    """The moves that go on with a drain or a failure."""
+    """Yield the moves that continue a drain or a node failure."""
     phases = _phases(world, state)
     if DEAD in phases:
         yield _noticed(world, state, [node for node, phase in enumerate(phases) if phase == DEAD])
@@ -95,7 +105,7 @@ def node_moves(world: World, state: State) -> Iterator[Move]:
 
 def _phases(world: World, state: State) -> list[int]:
     hosts = world.hosts.all
-    return [hosts[each].phase for each in state.nodes]
+    return [hosts[number].phase for number in state.nodes]
 
 
 def _node(world: World, node: int) -> Ref:
@@ -103,7 +113,7 @@ def _node(world: World, node: int) -> Ref:
 
 
 def _with_objects(world: World, state: State, workload: int, objects: tuple[int, ...]) -> State:
-    """The state after a user has changed a workload. With fewer replicas, a budget may require fewer pods."""
+    """Return the state after a user has changed a workload. With fewer replicas, a budget may require fewer pods."""
     state = state._replace(workloads=(*state.workloads[:workload], objects, *state.workloads[workload + 1 :]))
     promise = state.promise._replace(budgets=_lower(state.promise.budgets, world.budgets, state))
     if promise.carried_budgets:
@@ -120,6 +130,7 @@ def _lower(promised: Sequence[tuple[int, int]], budgets: Budgets, state: State) 
 
 
 def _applied(world: World, state: State, due: Due) -> Move:
+    """Return the move that applies a version of a workload. If that version lacks it, it is deleted with its pods."""
     workload = world.group.workloads[due.workload]
     before = state.workloads[due.workload]
     objects = world.controllers.applied(due.workload, before, due.version)
@@ -129,8 +140,8 @@ def _applied(world: World, state: State, due: Due) -> Move:
             write = write._replace(detail=f"{write.detail}, which sets its replicas to {workload.reset}")
             state = state._replace(agenda=(*state.agenda, Due("correct", due.workload)))
         return Move("user", (write,), _with_objects(world, state, due.workload, objects))
-    own = [(pod, place) for pod, place in world.hosts.pods(state) if world.templates.of(pod).workload == due.workload]
-    changes = [world.deletion("delete", state, place, pod) for pod, place in own]
+    own = [(pod, slot) for pod, slot in world.hosts.pods(state) if world.templates.of(pod).workload == due.workload]
+    changes = [world.deletion("delete", state, slot, pod) for pod, slot in own]
     after = world.hosts.changed(_with_objects(world, state, due.workload, ()), changes)
     return Move("user", (Write("delete", workload.ref), *changes), after)
 
@@ -156,6 +167,7 @@ def _correct_replicas(world: World, state: State, number: int) -> Move:
 
 
 def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:
+    """Yield the moves in which an autoscaler scales to its maximum, or from there to any lower number that it allows."""
     workload = world.group.workloads[due.workload]
     objects = state.workloads[due.workload]
     assert workload.limits
@@ -164,7 +176,8 @@ def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:
     least, most = workload.limits
     present = world.controllers.objects[objects[0]]["spec"]["replicas"]
     goes_up = due.event == "scale_up" and present != most
-    for replicas in [most] if goes_up else range(least, most):
+    targets = [most] if goes_up else range(least, most)
+    for replicas in targets:
         scaled = (world.controllers.with_spec(objects[0], replicas=replicas), *objects[1:])
         after = _with_objects(world, state, due.workload, scaled)
         writes = (Write("scale", workload.ref, before=present, after=replicas),)
@@ -174,7 +187,7 @@ def _scaled(world: World, state: State, due: Due) -> Iterator[Move]:
 
 
 def _run_again(world: World, state: State, workload: int) -> Iterator[Move]:
-    """One more pod of a CronJob or a hook. It takes the place of a completed one, which no budget counts any differently."""
+    """Yield the start of one more pod of a CronJob or hook. It replaces a completed one, which changes nothing for budgets."""
     for pod in state.waiting:
         template = world.templates.of(pod)
         if template.workload == workload and pod & PHASE == COMPLETED:
@@ -185,7 +198,7 @@ def _run_again(world: World, state: State, workload: int) -> Iterator[Move]:
 
 
 def _cordoned(world: World, state: State, nodes: Sequence[int], phase: int) -> Iterator[Move]:
-    """A drain lists the pods of the node once, and leaves those of DaemonSets."""
+    """Yield the start of a drain on each node. It lists the node's pods once, and ignores those of DaemonSets."""
     for node in nodes:
         host = world.hosts.all[state.nodes[node]]
         if host.phase == UP:
@@ -204,8 +217,9 @@ def _drain_moves(world: World, state: State, node: int) -> Iterator[Move]:
     elif not awaited:
         writes = (Write("drained", ref), Write("uncordon", ref))
         after = world.hosts.with_phase(state, node, UP)
+        # An upgrade may continue with another node, or end here.
         yield Move(DRAIN, writes, after)
-        yield Move(DRAIN, writes, after._replace(agenda=tuple([each for each in state.agenda if each.event != "upgrade"])))
+        yield Move(DRAIN, writes, after._replace(agenda=tuple([due for due in state.agenda if due.event != "upgrade"])))
     running = [pod for pod in awaited if pod & PHASE < TERMINATING]
     statuses = world.budgets.statuses(state) if running else ()
     for pod in running:
@@ -219,13 +233,16 @@ def _drain_moves(world: World, state: State, node: int) -> Iterator[Move]:
 def _lost_zones(world: World, state: State) -> Iterator[Move]:
     topology = world.topology
     for number, zone in enumerate(topology.zones):
-        living = [node for node, each in enumerate(topology.zone_of) if each == number and world.hosts.phase(state, node) < DEAD]
+        living = [node for node, own in enumerate(topology.zone_of) if own == number and world.hosts.phase(state, node) < DEAD]
         if zone and living:
             yield _failed(world, state, living, [Write("fail", Ref("Zone", "", zone))])
 
 
 def _failed(world: World, state: State, nodes: Sequence[int], first: Sequence[Write]) -> Move:
-    """A drain gives up a node that fails. No pod can go to one that was cordoned, so that counts as noticed at once."""
+    """Return the move in which nodes fail, which also ends their drains.
+
+    No pod can be bound to a cordoned node anyway, so its failure counts as noticed immediately.
+    """
     changes = []
     for node in nodes:
         host = world.hosts.all[state.nodes[node]]

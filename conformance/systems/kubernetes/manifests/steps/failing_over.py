@@ -1,6 +1,12 @@
-"""Steps in which a leader is lost after any write.
+"""The moves of the event `failover`: the leader of the controller manager or the scheduler is lost after any write.
 
-Its successor lists objects from a cache that may lack the last writes. Or it comes late, and until then no status is written.
+Elsewhere `kubeproof manifests` treats a reconcile as atomic and every cache as current. A failover breaks that in one of two
+ways:
+
+- The successor lists from a cache that lacks the last writes. It repeats the reconcile and may create pods twice, or it binds a
+  pod without knowing of the previous binding.
+- The successor of the controller manager is delayed. Until it takes over, all statuses are frozen (`Outage`), so evictions rely
+  on stale budgets.
 """
 
 from __future__ import annotations
@@ -22,25 +28,25 @@ LATE = "no status is written until its successor takes over"
 
 
 def failover_moves(world: World, reconciling: Reconciling, state: State, pods: Pods) -> Iterator[Move]:
-    """The moves in which a leader is lost."""
+    """Yield the moves in which a leader is lost."""
     agenda = [*state.agenda]
     agenda.remove(FAILOVER)
     spent = state._replace(agenda=tuple(agenda))
     counts = [reconciling.counts(state, number, own) for number, own in enumerate(reconciling.by_workload(pods))]
     outage = Outage(world.budgets.statuses(state), tuple(counts))
-    late = Write("fail", MANAGER, detail=LATE)
-    yield Move("fault", (late,), spent._replace(outage=outage))
+    delayed = Write("fail", MANAGER, detail=LATE)
+    yield Move("fault", (delayed,), spent._replace(outage=outage))
     for reconcile in reconciling.reconciles(state, pods):
         for operations in reconciling.ways(state, reconcile, is_distinct=False):
             for count in range(1, len(operations) + 1):
                 if move := reconciling.done(spent, reconcile, operations[:count]):
-                    yield Move(move.actor, (*move.changes, late), move.state._replace(outage=outage))
+                    yield Move(move.actor, (*move.changes, delayed), move.state._replace(outage=outage))
                     yield from _repeated(world, reconciling, spent, reconcile, operations, count, move)
     yield from _bound_twice(world, spent, pods)
 
 
 def takeover_moves(reconciling: Reconciling, state: State, pods: Pods) -> Iterator[Move]:
-    """The moves with which a late successor begins. A Deployment may be reconciled before its ReplicaSets are counted again."""
+    """Yield the first moves of a delayed successor. It may reconcile a Deployment before its ReplicaSets' statuses are fresh."""
     assert state.outage
     resumed = state._replace(outage=None)
     takeover = Write("take_over", MANAGER)
@@ -63,17 +69,21 @@ def _repeated(
     count: int,
     first: Move,
 ) -> Iterator[Move]:
-    """The successor does the whole reconcile again. Only pods with generated names can be created twice.
+    """Yield the moves in which the successor repeats a reconcile of which `count` operations are done.
 
-    It sorts pods as the leader did, but takes the nodes of a DaemonSet in an order of its own.
+    Only pods with generated names can be created twice. The successor sorts pods as the leader did, but takes the nodes of a
+    DaemonSet in an order of its own.
     """
     done = operations[:count]
-    if any(isinstance(each, Update) for each in operations):
+    if any(isinstance(operation, Update) for operation in operations):
         return  # Its first update would conflict.
     is_daemon_set = world.group.workloads[reconcile.workload].ref.kind == "DaemonSet"
-    for again in reconciling.ways(state, reconcile, is_distinct=False) if is_daemon_set else [operations]:
+    repetitions = reconciling.ways(state, reconcile, is_distinct=False) if is_daemon_set else [operations]
+    for again in repetitions:
         fresh = [
-            each for each in again if each not in done or (isinstance(each, Creation) and not world.templates.of(each.pod).name)
+            operation
+            for operation in again
+            if operation not in done or (isinstance(operation, Creation) and not world.templates.of(operation.pod).name)
         ]
         admitted, _ = reconciling.admitted(first.state, reconcile, fresh)
         if (second := reconciling.done(first.state, reconcile, admitted)) and [*done, *admitted] != [*operations]:
@@ -81,17 +91,21 @@ def _repeated(
 
 
 def _bound_twice(world: World, state: State, pods: Pods) -> Iterator[Move]:
-    """The new scheduler binds a pod without seeing the last binding of the old one."""
-    waiting = [each for each in pods if each[0] & PHASE <= NOMINATED]
+    """Yield the moves in which the new scheduler binds a pod without having observed the last binding of the old one."""
+    waiting = [(pod, slot) for pod, slot in pods if pod & PHASE <= NOMINATED]
     if len(waiting) < 2:
         return
     nodes = range(len(state.nodes))
     lost = Write("fail", Ref("Component", "", "kube-scheduler"), detail=STALE)
-    moves = {each: [*filter(_binds, scheduler_moves(world, state, each[1], each[0], nodes))] for each in dict.fromkeys(waiting)}
+    moves = {}
+    for pod, slot in dict.fromkeys(waiting):
+        moves[pod, slot] = [*filter(_binds, scheduler_moves(world, state, slot, pod, nodes))]
     for one, firsts in moves.items():
         for other, seconds in moves.items():
+            if one == other and waiting.count(one) == 1:
+                continue  # Equal entries are interchangeable pods, and the two bindings need two of them.
             shares_claims = {*world.templates.of(one[0]).claims} & {*world.templates.of(other[0]).claims}
-            for first in firsts if one != other or waiting.count(one) > 1 else ():
+            for first in firsts:
                 for second in seconds:
                     # A claim or volume that the old one has written would make the new one's write conflict.
                     if len(second.changes) == 1 or not (shares_claims or first.state.volumes != state.volumes):
@@ -103,7 +117,7 @@ def _binds(move: Move) -> bool:
 
 
 def _both(world: World, first: Move, second: Move) -> State:
-    """The state after two bindings that were each decided in the same state."""
+    """Return the state after two bindings that were each decided in the same state."""
     change = second.changes[-1]
     assert isinstance(change, PodChange)
     after = world.hosts.changed(first.state, [change])

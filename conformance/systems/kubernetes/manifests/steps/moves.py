@@ -1,4 +1,9 @@
-"""All moves of a state, and those that can be taken at once."""
+"""The successor function of `kubeproof manifests`: collects the moves of all actors in a state.
+
+`sources` returns them all, lazily and by actor, for walks and replays. `necessary` is for the breadth-first search, and applies
+partial-order reduction. If some move is independent of all others, such as a pod becoming ready while nothing can disturb it,
+only that move is taken. `world/traits.py` says under which conditions this is sound.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +46,7 @@ class Moves:
         self._may_misplace = "failover" in stage.events
 
     def necessary(self, state: State) -> list[Move]:
-        """The moves that a search has to try: one that can be taken at once, or else all."""
+        """Return the moves that a search has to try: a single independent move if there is one, and otherwise all."""
         pods = self._world.hosts.pods(state)
         self._world.effort.spend(3 + len(pods) // 4)
         reconciles = [] if state.outage else [*self._reconciling.reconciles(state, pods)]
@@ -57,34 +62,39 @@ class Moves:
         return moves
 
     def sources(self, state: State) -> list[tuple[str, Iterable[Move]]]:
-        """All moves by the kind of their actor. They are computed only when they are asked for."""
+        """Return all moves by the kind of their actor. They are computed only when they are iterated."""
         pods = self._world.hosts.pods(state)
         self._world.effort.spend(3 + len(pods) // 2)
         return self._sources(state, pods, [] if state.outage else [*self._reconciling.reconciles(state, pods)])
 
     def rejected(self, state: State) -> list[Write]:
-        """The requests that webhooks reject in a state, apart from the creations of pods."""
+        """Return the requests that webhooks reject in a state, except for the creations of pods."""
         if not self._world.group.webhooks:
             return []
         pods = self._world.hosts.pods(state)
         reconciles = [] if state.outage else [*self._reconciling.reconciles(state, pods)]
         moves = [move for _, source in self._attempts(state, pods, reconciles) for move in source]
-        return [*dict.fromkeys(filter(None, [find_rejected(self._world, state, each) for each in moves]))]
+        return [*dict.fromkeys(filter(None, [find_rejected(self._world, state, move) for move in moves]))]
 
     def _at_once(self, state: State, pods: Pods, reconciles: Sequence[Reconcile]) -> Move | None:
+        """Return a move that can be taken immediately without losing any behaviour, if there is one."""
         world = self._world
-        for each in reconciles:
-            is_free = self._creates_at_once and each.plan.actor == "replicaset-controller"
-            if (is_free or (self._is_calm and not world.group.limited)) and not each.plan.ties and not each.plan.deletes:
-                for move in self._reconciling.moves(state, each):
+        for reconcile in reconciles:
+            is_free = self._creates_at_once and reconcile.plan.actor == "replicaset-controller"
+            is_unhindered = is_free or (self._is_calm and not world.group.limited)
+            if is_unhindered and not reconcile.plan.ties and not reconcile.plan.deletes:
+                for move in self._reconciling.moves(state, reconcile):
                     return move
-        for pod, place in pods if self._is_calm or self._binds_at_once else ():
+        if not (self._is_calm or self._binds_at_once):
+            return None
+        for pod, slot in pods:
             phase = pod & PHASE
             if self._is_calm and phase in (STARTING, READY) and world.templates.of(pod).final != COMPLETED:
-                if found := kubelet_move(world, state, place, pod):
+                if found := kubelet_move(world, state, slot, pod):
                     return found
             elif self._binds_at_once and phase <= NOMINATED:
-                for move in scheduler_moves(world, state, place, pod, [] if place != NOWHERE else range(len(state.nodes))):
+                nodes = range(len(state.nodes)) if slot == NOWHERE else ()
+                for move in scheduler_moves(world, state, slot, pod, nodes):
                     if move.is_certain:
                         return move
         return None
@@ -96,18 +106,19 @@ class Moves:
         return [(kind, admit(self._world, state, source)) for kind, source in sources]
 
     def _attempts(self, state: State, pods: Pods, reconciles: Sequence[Reconcile]) -> list[tuple[str, Iterable[Move]]]:
+        """Return all moves before webhooks are considered. Of symmetric nodes, and of equal pods, only one acts."""
         world = self._world
         reconciling = self._reconciling
         nodes = world.topology.distinct(state)
-        sources: list[tuple[str, Iterable[Move]]] = [(each.plan.actor, reconciling.moves(state, each)) for each in reconciles]
+        sources: list[tuple[str, Iterable[Move]]] = [(sync.plan.actor, reconciling.moves(state, sync)) for sync in reconciles]
         acting = {NOWHERE, *nodes}
-        for pod, place in dict.fromkeys(pods):
-            if place not in acting or pod & PHASE == COMPLETED:
+        for pod, slot in dict.fromkeys(pods):
+            if slot not in acting or pod & PHASE == COMPLETED:
                 continue
             if pod & PHASE <= NOMINATED:
-                sources.append(("scheduler", scheduler_moves(world, state, place, pod, nodes)))
+                sources.append(("scheduler", scheduler_moves(world, state, slot, pod, nodes)))
             else:
-                sources.append(("terminating" if pod & PHASE > AVAILABLE else "running", self._on_node(state, place, pod)))
+                sources.append(("terminating" if pod & PHASE > AVAILABLE else "running", self._on_node(state, slot, pod)))
         sources.append(("nodes", node_moves(world, state) if not state.outage else self._without_leader(state, pods)))
         if state.agenda:
             sources.append(("event", event_moves(world, state, nodes)))
@@ -124,5 +135,5 @@ class Moves:
             yield move
 
     def _without_leader(self, state: State, pods: Pods) -> Iterator[Move]:
-        yield from [each for each in node_moves(self._world, state) if each.actor != "node-controller"]
+        yield from [move for move in node_moves(self._world, state) if move.actor != "node-controller"]
         yield from takeover_moves(self._reconciling, state, pods)

@@ -1,4 +1,10 @@
-"""Steps of the scheduler, and of the provisioner that stands in for a storage driver."""
+"""The scheduler's moves in `kubeproof manifests`: binding, preemption, and the provisioning of volumes.
+
+`world/scheduling.py` asks the reference scheduler what it may do with a pending pod, and returns an `Outlook`. That names nodes
+only by their *block* (a set of interchangeable nodes) and their contents. This module turns it into a move for each concrete
+node and choice of victims. It also stands in for the storage driver, by recording on which node or in which zones a new volume
+lives.
+"""
 
 from __future__ import annotations
 
@@ -28,45 +34,46 @@ from kubeproof.impl.scheduler.plugins.volume_matching import allows
 SCHEDULER = "scheduler"
 
 
-def outlook(world: World, state: State, place: int, pod: int) -> tuple[Outlook, list[int]]:
-    """What the scheduler may do with a pod, and what it sees on each node."""
-    return world.scheduling.outlook(state, place, pod, world.budgets.statuses(state) if world.traits.preempts else ())
+def outlook(world: World, state: State, slot: int, pod: int) -> tuple[Outlook, list[int]]:
+    """Return what the scheduler may do with a pod, and the contents of each node as far as they matter to it."""
+    return world.scheduling.outlook(state, slot, pod, world.budgets.statuses(state) if world.traits.preempts else ())
 
 
-def scheduler_moves(world: World, state: State, place: int, pod: int, nodes: Sequence[int]) -> Iterator[Move]:
-    """All that can happen to a pod that waits, with some of the nodes."""
+def scheduler_moves(world: World, state: State, slot: int, pod: int, nodes: Sequence[int]) -> Iterator[Move]:
+    """Yield everything that can happen to a pending pod, considering only the given nodes and its own."""
     if world.templates.get_obstacles(state, pod).scheduling:
         return
     if world.templates.of(pod).claims and (claim := _awaited_claim(world, state, pod)) is not None:
         yield from _provisions(world, state, claim)
         return
-    found, seen = outlook(world, state, place, pod)
+    found, contents = outlook(world, state, slot, pod)
     blocks = world.topology.block_of
-    nodes = nodes if place == NOWHERE or place in nodes else [place, *nodes]
-    if place != NOWHERE:  # It has left its class, which the next node of that class stands for.
+    nodes = nodes if slot == NOWHERE or slot in nodes else [slot, *nodes]
+    if slot != NOWHERE:  # The pod's own node is special, so another node must represent those that are symmetric to it.
         twins = [
-            each
-            for each in range(place + 1, len(seen))
-            if (blocks[each], state.nodes[each]) == (blocks[place], state.nodes[place])
+            other
+            for other in range(slot + 1, len(contents))
+            if (blocks[other], state.nodes[other]) == (blocks[slot], state.nodes[slot])
         ]
-        nodes = [*nodes, *[each for each in twins[:1] if each not in nodes]]
+        nodes = [*nodes, *[other for other in twins[:1] if other not in nodes]]
     if found.bindings and world.is_merged and not world.scope.capacity.is_ample:
         _require_room(world, state, pod, [block for block, _ in found.bindings])
-    for node in nodes if found.bindings else ():
-        if (binding := found.bindings.get((blocks[node], seen[node]))) is not None:
-            change = PodChange("bind", place, pod, node, in_phase(pod, STARTING))
-            writes, after = with_volumes(world, world.hosts.changed(state, [change]), node, binding)
-            yield Move(SCHEDULER, (*writes, change), after, found.is_certain)
+    if found.bindings:
+        for node in nodes:
+            if (binding := found.bindings.get((blocks[node], contents[node]))) is not None:
+                change = PodChange("bind", slot, pod, node, in_phase(pod, STARTING))
+                writes, after = with_volumes(world, world.hosts.changed(state, [change]), node, binding)
+                yield Move(SCHEDULER, (*writes, change), after, found.is_certain)
     for preemption in found.preemptions:
-        for node in [each for each in nodes if (blocks[each], seen[each]) == preemption.spot]:
-            yield from _preemptions(world, state, PodChange("nominate", place, pod, node, in_phase(pod, NOMINATED)), preemption)
+        for node in [other for other in nodes if (blocks[other], contents[other]) == preemption.spot]:
+            yield from _preemptions(world, state, PodChange("nominate", slot, pod, node, in_phase(pod, NOMINATED)), preemption)
     if found.loses_nomination and pod & PHASE == NOMINATED:
-        change = _cleared(world, place, pod)
+        change = _cleared(world, slot, pod)
         yield Move(SCHEDULER, (change,), world.hosts.changed(state, [change]))
 
 
 def with_volumes(world: World, state: State, node: int, binding: Binding) -> tuple[list[Write], State]:
-    """The state in which the claims of a pod have their volumes."""
+    """Give the claims of a pod that is bound to a node their volumes. Return the writes and the new state."""
     if not binding.volumes and not binding.provisioned:
         return [], state
     claims = world.inventory.storage.claims
@@ -89,7 +96,7 @@ def with_volumes(world: World, state: State, node: int, binding: Binding) -> tup
 
 def _in_zone(world: World, state: State, claim: int, zone: int) -> tuple[Write, State]:
     detail = f"in {world.topology.zones[zone]}"
-    if any(claim in each for each in state.zones):
+    if any(claim in provisioned for provisioned in state.zones):
         detail = f"the second replica of its volume {detail}"
     write = Write("provision", ref_of(world.inventory.storage.claims[claim].object), detail=detail)
     zones = (*state.zones[:zone], tuple(sorted([*state.zones[zone], claim])), *state.zones[zone + 1 :])
@@ -97,13 +104,14 @@ def _in_zone(world: World, state: State, claim: int, zone: int) -> tuple[Write, 
 
 
 def _awaited_claim(world: World, state: State, pod: int) -> int | None:
-    """A claim of the pod whose volume is provisioned before the pod is scheduled, and has none yet.
+    """Return a claim of the pod that needs a zone before the pod can be scheduled, if any.
 
-    Or one whose second zone is still open. The driver chooses it with the first, but only the next pod can tell which it was.
+    That is a claim with immediate binding and no volume, or a regional one whose second zone is still open. The driver chooses
+    both zones together, but only the next pod can tell which the second one was.
     """
     claims = world.inventory.storage.claims
     for claim in world.templates.of(pod).claims:
-        count = sum(claim in each for each in state.zones)
+        count = sum(claim in provisioned for provisioned in state.zones)
         lacks_first = count == 0 and claims[claim].is_immediate
         lacks_second = count == 1 and claims[claim].reach == "two zones"
         if (lacks_first or lacks_second) and _zones_for(world, state, claim):
@@ -128,42 +136,43 @@ def _provisions(world: World, state: State, claim: int) -> Iterator[Move]:
 
 
 def _require_room(world: World, state: State, pod: int, blocks: Sequence[int]) -> None:
-    """In a merged world each block is one node. If no rule counts pods, any block that has room will do."""
+    """Raise NeedsNodes unless the pod surely fits. In a merged world, each block is a single node.
+
+    If no scheduling rule counts pods, it is enough that any of the blocks has capacity.
+    """
     info = world.scheduling.pod_info(pod)
     hosts = world.hosts.all
-    present = {block: sum(each & PHASE < TERMINATING for each in hosts[state.nodes[block]].pods) for block in blocks}
+    present = {block: sum(other & PHASE < TERMINATING for other in hosts[state.nodes[block]].pods) for block in blocks}
     if world.traits.relates_pods:
         for block, count in present.items():
             world.crowding.require_room(info, [block], count)
     else:
-        world.crowding.require_room(
-            info, blocks, sum(each & PHASE < TERMINATING for number in state.nodes for each in hosts[number].pods)
-        )
+        total = sum(other & PHASE < TERMINATING for number in state.nodes for other in hosts[number].pods)
+        world.crowding.require_room(info, blocks, total)
 
 
 def _cleared(world: World, node: int, pod: int) -> PodChange:
-    return PodChange(
-        "clear_nomination", node, pod, node if world.templates.of(pod).is_daemon else NOWHERE, in_phase(pod, PENDING)
-    )
+    target = node if world.templates.of(pod).is_daemon else NOWHERE
+    return PodChange("clear_nomination", node, pod, target, in_phase(pod, PENDING))
 
 
 def _preemptions(world: World, state: State, nomination: PodChange, preemption: Preemption) -> Iterator[Move]:
     node = nomination.target
-    cleared = [_cleared(world, node, each) for each in preemption.cleared]
-    running = [each for each in world.hosts.all[state.nodes[node]].pods if STARTING <= each & PHASE < TERMINATING]
-    for victims in dict.fromkeys([tuple(sorted(each)) for each in _in_any_phase(preemption.victims, running)]):
-        changes = [nomination, *[world.deletion("preempt", state, node, each, PREEMPTED) for each in victims], *cleared]
+    cleared = [_cleared(world, node, pod) for pod in preemption.cleared]
+    running = [pod for pod in world.hosts.all[state.nodes[node]].pods if STARTING <= pod & PHASE < TERMINATING]
+    for victims in dict.fromkeys([tuple(sorted(choice)) for choice in _in_any_phase(preemption.victims, running)]):
+        changes = [nomination, *[world.deletion("preempt", state, node, victim, PREEMPTED) for victim in victims], *cleared]
         after = world.hosts.changed(state, changes)
         if after != state:
             yield Move(SCHEDULER, tuple(changes), after)
 
 
 def _in_any_phase(victims: Sequence[int], running: Sequence[int]) -> Iterator[list[int]]:
-    """The scheduler does not see whether a victim is ready."""
+    """Yield each choice of running pods with the victims' templates. The scheduler ignores whether a victim is ready."""
     if not victims:
         yield []
         return
-    for pod in dict.fromkeys([each for each in running if each >> TEMPLATE == victims[0] >> TEMPLATE]):
+    for pod in dict.fromkeys([candidate for candidate in running if candidate >> TEMPLATE == victims[0] >> TEMPLATE]):
         rest = [*running]
         rest.remove(pod)
         yield from [[pod, *others] for others in _in_any_phase(victims[1:], rest)]

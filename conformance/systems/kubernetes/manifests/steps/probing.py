@@ -1,4 +1,9 @@
-"""Steps of pods whose readiness depends on others. A probe notices a change after any time."""
+"""The readiness probes of pods that declare conditions with the annotation `kubeproof.io/ready-when`.
+
+Such a pod is ready only while its *needs* (`cluster/needs.py`) are met: a Service has an endpoint, a quorum of its peers runs,
+or it is the leader. Becoming ready or unready is a move of its own, because a probe can notice a change with any delay.
+`explain_unready` supplies the reason for reports.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +25,7 @@ from kubeproof.conformance.systems.kubernetes.objects.sentences import counted
 
 RUNNING = (UNREADY, READY, AVAILABLE)
 FOLLOWS = "only the leader is, and no other pod can lead while that one runs"
+"""The reason why a follower is not ready. Unlike the other reasons, it is no violation."""
 
 
 def probe_move(world: World, state: State, node: int, pod: int) -> Move | None:
@@ -37,24 +43,25 @@ def probe_move(world: World, state: State, node: int, pod: int) -> Move | None:
     return Move(KUBELET, (change,), world.hosts.changed(state, [change]))
 
 
-def explain_unready(world: World, state: State, place: int, pod: int) -> str:
+def explain_unready(world: World, state: State, slot: int, pod: int) -> str:
     """Return what a running pod waits for, or "" if it waits for no other."""
-    if pod & PHASE != UNREADY or not _is_probed(world, state, place, pod):
+    if pod & PHASE != UNREADY or not _is_probed(world, state, slot, pod):
         return ""
     return _find_unmet(world, state, pod)
 
 
-def _is_probed(world: World, state: State, place: int, pod: int) -> bool:
+def _is_probed(world: World, state: State, slot: int, pod: int) -> bool:
     template = world.templates.of(pod)
     return (
         template.needs != NO_NEEDS
         and template.final == AVAILABLE
         and pod & PHASE in RUNNING
-        and world.hosts.phase(state, place) < DEAD
+        and world.hosts.phase(state, slot) < DEAD
     )
 
 
 def _find_unmet(world: World, state: State, pod: int) -> str:
+    """Return the first need of a pod that is not met, in words, or ""."""
     template = world.templates.of(pod)
     needs = template.needs
     for service in needs.services:
@@ -68,16 +75,16 @@ def _find_unmet(world: World, state: State, pod: int) -> str:
     if len(members) < quorum:
         ref = world.group.workloads[template.workload].ref
         return f"it waits for a quorum of {quorum}, and {ref} runs {counted(len(members), 'pod')}"
-    has_leader = any(each & PHASE != UNREADY and world.templates.of(each).needs.is_leader_only for each in members)
+    has_leader = any(member & PHASE != UNREADY and world.templates.of(member).needs.is_leader_only for member in members)
     return FOLLOWS if needs.is_leader_only and has_leader and pod & PHASE == UNREADY else ""
 
 
 def _find_members(world: World, state: State, workload: int) -> list[int]:
-    """Return the pods of a workload that work, whether or not they are ready."""
+    """Return the pods of a workload that run properly on a live node, whether or not they are ready."""
     members = []
-    for pod, place in world.hosts.pods(state):
+    for pod, slot in world.hosts.pods(state):
         template = world.templates.of(pod)
-        works = pod & PHASE in RUNNING and template.final == AVAILABLE and world.hosts.phase(state, place) < DEAD
-        if template.workload == workload and works:
+        is_active = pod & PHASE in RUNNING and template.final == AVAILABLE and world.hosts.phase(state, slot) < DEAD
+        if template.workload == workload and is_active:
             members.append(pod)
     return members

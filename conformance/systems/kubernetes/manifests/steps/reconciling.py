@@ -1,4 +1,10 @@
-"""Steps of the controllers of workloads: one reconcile each, with every way to break its ties."""
+"""The moves of the workload controllers in `kubeproof manifests`. One move is one whole reconcile.
+
+`world/controllers.py` runs the reference controller and returns its `Plan`: pods to create or delete, and objects to update.
+`Reconciling` turns that into moves. Where the controller's choice depends on something that states omit, such as the ages of
+equal pods, the plan has a `Tie`, and there is a move for each way to break it. Creations that admission, a quota or a webhook
+rejects are dropped.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +47,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.topology import AS
 from kubeproof.conformance.systems.kubernetes.manifests.world.world import World
 
 Pods = Sequence[tuple[int, int]]
-"""Pods with their places, sorted."""
+"""Pods with their slots, sorted."""
 
 
 class Reconcile(NamedTuple):
@@ -50,7 +56,7 @@ class Reconcile(NamedTuple):
     workload: int
     plan: Plan
     pods: Pods
-    """Those that it has seen."""
+    """The pods that the controller was given. The plan refers to them by index."""
 
 
 class Reconciling:
@@ -60,27 +66,28 @@ class Reconciling:
         self._world = world
         self._controllers = world.controllers
         self._templates = world.templates
-        self._kinds = [each.ref.kind for each in world.group.workloads]
-        self._of_daemon_set, self._of_rollout = Memo(self._daemon_plan), Memo(self._rollout_plans)
+        self._kinds = [workload.ref.kind for workload in world.group.workloads]
+        self._of_daemon_set = Memo(self._daemon_plan)
+        self._of_rollout = Memo(self._rollout_plans)
         self._uids: Memo[int, str] = Memo(lambda pod: (self._templates.of(pod).owner or {})["metadata"]["uid"])
 
     def reconciles(self, state: State, pods: Pods) -> Iterator[Reconcile]:
-        """Each reconcile that would change something."""
+        """Yield each reconcile that would change something."""
         for workload, own in enumerate(self.by_workload(pods)):
             yield from self.of_workload(state, workload, own)
 
     def by_workload(self, pods: Pods) -> Sequence[Pods]:
-        """The pods of each workload."""
+        """Return the pods of each workload."""
         if len(self._kinds) == 1:
             return [pods]
         templates = self._templates.all
         split: list[list[tuple[int, int]]] = [[] for _ in self._kinds]
-        for each in pods:
-            split[templates[each[0] >> TEMPLATE].workload].append(each)
+        for entry in pods:
+            split[templates[entry[0] >> TEMPLATE].workload].append(entry)
         return split
 
     def of_workload(self, state: State, workload: int, pods: Pods) -> list[Reconcile]:
-        """The reconciles for one workload that would change something."""
+        """Return the reconciles for one workload that would change something."""
         objects = state.workloads[workload]
         kind = self._kinds[workload]
         if not objects or kind == "Pod":
@@ -93,91 +100,98 @@ class Reconciling:
         return [] if plan.is_idle else [Reconcile(workload, plan, pods)]
 
     def plan(self, state: State, workload: int, pods: Pods) -> Plan:
-        """The plan for a workload that is no Deployment."""
+        """Return the plan for a workload other than a Deployment."""
         objects = state.workloads[workload]
         if self._kinds[workload] != "DaemonSet":
             return self._controllers.of_set[workload, objects, 0, tuple([pod for pod, _ in pods]), ()]
         hosts = self._world.hosts.all
-        return self._of_daemon_set[workload, objects, tuple(pods), tuple([AS_SEEN[hosts[each].phase] for each in state.nodes])]
+        return self._of_daemon_set[workload, objects, tuple(pods), tuple([AS_SEEN[hosts[host].phase] for host in state.nodes])]
 
     def counts(self, state: State, workload: int, pods: Pods) -> Counts:
-        """The fresh statuses of the ReplicaSets of a Deployment. Other workloads have none."""
+        """Return the up-to-date statuses of a Deployment's ReplicaSets. Other workloads have none."""
         if self._kinds[workload] != "Deployment" or not state.workloads[workload]:
             return ()
         return self._of_rollout[workload, state.workloads[workload], tuple([pod for pod, _ in pods])][1]
 
     def deployment_plan(self, workload: int, objects: Objects, counts: Counts, codes: Sequence[int]) -> Plan:
-        """The plan of a Deployment whose ReplicaSets have these statuses. Only one that recreates its pods looks at them."""
+        """Return the plan of a Deployment whose ReplicaSets have these statuses. Only the strategy Recreate reads the pods."""
         recreates = self._controllers.objects[objects[0]]["spec"]["strategy"]["type"] == "Recreate"
         present = tuple(dict.fromkeys([in_phase(pod & ~AWAITED, TERMINATING) for pod in codes])) if recreates else ()
         return self._controllers.of_deployment[workload, objects, counts, present]
 
     def moves(self, state: State, reconcile: Reconcile, *, is_distinct: bool = True) -> Iterator[Move]:
-        """The moves of a reconcile. With `is_distinct`, of those that are symmetric only one."""
+        """Yield the moves of a reconcile. With `is_distinct`, only one of several symmetric moves is yielded."""
         for operations in self.ways(state, reconcile, is_distinct=is_distinct):
             if move := self.done(state, reconcile, operations):
                 yield move
 
     def ways(self, state: State, reconcile: Reconcile, *, is_distinct: bool = True) -> Iterator[Sequence[Operation]]:
-        """The operations of a reconcile that admission lets pass, for each way to break its ties."""
+        """Yield the admitted operations of a reconcile, once for each way to break its ties."""
         plan = reconcile.plan
         chosen = [self._choices(state, reconcile, tie, is_distinct) for tie in plan.ties]
         # One tie among many pods can have millions of ways, which `product` would list before it yields the first.
-        for choice in zip(*chosen, strict=True) if len(chosen) == 1 else product(*chosen):
+        choices = zip(*chosen, strict=True) if len(chosen) == 1 else product(*chosen)
+        for choice in choices:
             operations = [*plan.operations, *chain.from_iterable(choice)] if choice else plan.operations
             admitted, rejection = self.admitted(state, reconcile, operations)
             if rejection and self._kinds[reconcile.workload] == "DaemonSet":
                 # Nodes come in the order of a map, so that any of them may get the pods that a quota still allows.
-                others = [each for each in admitted if not isinstance(each, Creation)]
-                tie = Tie(tuple([each for each in operations if isinstance(each, Creation)]), len(admitted) - len(others))
-                yield from [[*others, *some] for some in self._choices(state, reconcile, tie, is_distinct)]
+                others = [operation for operation in admitted if not isinstance(operation, Creation)]
+                tie = Tie(
+                    tuple([operation for operation in operations if isinstance(operation, Creation)]), len(admitted) - len(others)
+                )
+                yield from [[*others, *creations] for creations in self._choices(state, reconcile, tie, is_distinct)]
             else:
                 yield admitted
 
     def rejection(self, state: State, reconcile: Reconcile) -> str:
-        """Why admission rejects a pod of a reconcile, or ""."""
+        """Return why admission rejects a pod of a reconcile, or ""."""
         plan = reconcile.plan
-        return self.admitted(
-            state, reconcile, [*plan.operations, *[one for tie in plan.ties for one in tie.options[: tie.size]]]
-        )[1]
+        first_choice = [operation for tie in plan.ties for operation in tie.options[: tie.size]]
+        _, rejection = self.admitted(state, reconcile, [*plan.operations, *first_choice])
+        return rejection
 
     def done(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> Move | None:
-        """The move that consists of these operations, if it changes something."""
+        """Return the move that performs these operations, or None if they change nothing or too many pods are terminating."""
         world = self._world
         workload = reconcile.workload
         objects = state.workloads[workload]
         creates = False
         changes: list[PodChange | Write] = []
-        of_pods: list[PodChange] = []
+        pod_changes: list[PodChange] = []
         for operation in operations:
             if isinstance(operation, Update):
                 objects = updated(objects, operation)
                 changes.append(operation.write)
                 continue
             if isinstance(operation, Deletion):
-                pod, place = reconcile.pods[operation.pod]
-                of_pods.append(world.deletion("delete", state, place, pod))
+                pod, slot = reconcile.pods[operation.pod]
+                pod_changes.append(world.deletion("delete", state, slot, pod))
             else:
-                of_pods.append(creation(world, operation))
+                pod_changes.append(creation(world, operation))
                 creates = True
-            changes.append(of_pods[-1])
+            changes.append(pod_changes[-1])
         if not changes or (creates and self._piles_up(state)):
             return None
-        after = world.hosts.changed(state, of_pods) if of_pods else state
+        after = world.hosts.changed(state, pod_changes) if pod_changes else state
         if objects is not state.workloads[workload]:
             after = after._replace(workloads=(*state.workloads[:workload], objects, *state.workloads[workload + 1 :]))
         return Move(reconcile.plan.actor, tuple(changes), after)
 
     def _piles_up(self, state: State) -> bool:
+        """Whether creations must wait for pods to terminate. Without this bound, the states could grow without end."""
         world = self._world
         pods = self._world.hosts.pods(state)
         if len(pods) <= world.terminating_max:
             return False
-        ending = [place for pod, place in pods if TERMINATING <= pod & PHASE < COMPLETED]
-        return sum(world.hosts.phase(state, place) < DEAD for place in ending) > world.terminating_max
+        terminating = [slot for pod, slot in pods if TERMINATING <= pod & PHASE < COMPLETED]
+        return sum(world.hosts.phase(state, slot) < DEAD for slot in terminating) > world.terminating_max
 
     def _rollout_plans(self, key: tuple[int, Objects, tuple[int, ...]]) -> tuple[list[tuple[int, Plan, list[int]]], Counts]:
-        """The plans of a Deployment and its ReplicaSets, each with the indexes of its pods, as if no two pods shared a node."""
+        """Return the plans of a Deployment and its ReplicaSets, as if no two pods shared a node, and the sets' statuses.
+
+        Each plan comes with the position of its object and the indexes of its pods.
+        """
         workload, objects, codes = key
         plans = []
         counts = []
@@ -188,88 +202,99 @@ class Reconciling:
             counts.append((plan.status["replicas"], plan.status.get("availableReplicas", 0)))
             plans.append((position, plan, indexes))
         plans.append((0, self.deployment_plan(workload, objects, tuple(counts), codes), []))
-        return [each for each in plans if not each[1].is_idle], tuple(counts)
+        return [entry for entry in plans if not entry[1].is_idle], tuple(counts)
 
     def _with_crowds(
         self, workload: int, objects: Objects, position: int, plan: Plan, pods: Pods, indexes: list[int]
     ) -> Reconcile:
-        """A ReplicaSet first deletes pods that share a node with others of the Deployment."""
+        """Plan a scale-down again with the pods' nodes: a ReplicaSet first deletes pods that share a node with their peers."""
         if self._world.is_merged or not plan.deletes:
             return Reconcile(workload, plan, [pods[index] for index in indexes])
-        active = [each for each in pods if each[0] & PHASE < TERMINATING]
+        active = [entry for entry in pods if entry[0] & PHASE < TERMINATING]
         numbers: dict[int, int] = {}
-        nodes = tuple([numbers.setdefault(place, len(numbers)) for _, place in active])
+        nodes = tuple([numbers.setdefault(slot, len(numbers)) for _, slot in active])
         plan = self._controllers.of_set[workload, objects, position, tuple([pod for pod, _ in active]), nodes]
         return Reconcile(workload, plan, active)
 
     def _daemon_plan(self, key: tuple[int, Objects, tuple[tuple[int, int], ...], tuple[int, ...]]) -> Plan:
         workload, objects, pods, phases = key
         topology = self._world.topology
-        nodes = [dict(topology.infos[each].object) for each in enumerate(phases)]
-        return self._controllers.of_daemon_set(workload, objects, [(pod, topology.names[place]) for pod, place in pods], nodes)
+        nodes = [dict(topology.infos[node_and_phase].object) for node_and_phase in enumerate(phases)]
+        return self._controllers.of_daemon_set(workload, objects, [(pod, topology.names[slot]) for pod, slot in pods], nodes)
 
     def _choices(self, state: State, reconcile: Reconcile, tie: Tie, is_distinct: bool) -> Iterator[list[Operation]]:
+        """Yield the ways to break one tie. Equal pods on one node are interchangeable, and so are lone ones on symmetric
+        nodes.
+        """
         topology = self._world.topology
         subjects = [
-            reconcile.pods[each.pod] if isinstance(each, Deletion) else (each.pod, topology.number[each.node])
-            for each in tie.options
+            reconcile.pods[operation.pod] if isinstance(operation, Deletion) else (operation.pod, topology.number[operation.node])
+            for operation in tie.options
         ]
-        places = [place for _, place in subjects]
+        slots = [slot for _, slot in subjects]
         equal: dict[Hashable, list[Operation]] = {}
-        for option, (pod, place) in zip(tie.options, subjects, strict=True):
-            is_alone = is_distinct and place != NOWHERE and places.count(place) == 1
-            equal.setdefault((pod, topology.block_of[place], state.nodes[place]) if is_alone else (pod, place), []).append(option)
+        for option, (pod, slot) in zip(tie.options, subjects, strict=True):
+            is_alone = is_distinct and slot != NOWHERE and slots.count(slot) == 1
+            equal.setdefault((pod, topology.block_of[slot], state.nodes[slot]) if is_alone else (pod, slot), []).append(option)
         return _selections([*equal.values()], tie.size)
 
     def admitted(self, state: State, reconcile: Reconcile, operations: Sequence[Operation]) -> tuple[Sequence[Operation], str]:
-        """The operations without the creations that are rejected, and the first reason. A StatefulSet gives up at that one."""
+        """Return the operations without the creations from the first rejected one on, and the reason for that rejection.
+
+        A StatefulSet also skips its later deletions.
+        """
         world = self._world
-        created = [each for each in operations if isinstance(each, Creation)]
+        created = [operation for operation in operations if isinstance(operation, Creation)]
         if not created:
             return operations, ""
         is_limited = world.group.workloads[reconcile.workload].ref.namespace in world.group.limited
         present = self._using_quota(state) if is_limited else []
-        for number, each in enumerate(created):
-            template = self._templates.of(each.pod)
-            rejection = template.rejection or (world.quota_rejections[each.pod, tuple(sorted(present))] if is_limited else "")
-            rejection = self._templates.get_obstacles(state, each.pod).creation or rejection
+        for number, operation in enumerate(created):
+            template = self._templates.of(operation.pod)
+            rejection = template.rejection or (
+                world.quota_rejections[operation.pod, tuple(sorted(present))] if is_limited else ""
+            )
+            rejection = self._templates.get_obstacles(state, operation.pod).creation or rejection
             if template.node_name and template.node_name not in world.topology.number:
                 rejection = f"its nodeName {template.node_name} is not among the nodes"
             rejection = rejection or world.gates.find_rejection(state, CREATE_POD, template)
             if rejection:
-                start = [index for index, one in enumerate(operations) if isinstance(one, Creation)][number]
+                start = [index for index, other in enumerate(operations) if isinstance(other, Creation)][number]
                 stopped = (Creation, Deletion) if self._kinds[reconcile.workload] == "StatefulSet" else Creation
-                return [*operations[:start], *[one for one in operations[start:] if not isinstance(one, stopped)]], rejection
-            present.append(in_phase(each.pod, AVAILABLE))
+                return [
+                    *operations[:start],
+                    *[other for other in operations[start:] if not isinstance(other, stopped)],
+                ], rejection
+            present.append(in_phase(operation.pod, AVAILABLE))
         return operations, ""
 
     def _using_quota(self, state: State) -> list[int]:
-        """A pod whose grace period has passed, as on an unreachable node, counts like one that has completed."""
+        """Return the pods as quotas count them. One whose grace period has passed, on an unreachable node, counts as
+        completed.
+        """
         hosts = self._world.hosts
-        return [
-            in_phase(pod & ~AWAITED, COMPLETED if has_ended else AVAILABLE)
-            for pod, place in hosts.pods(state)
-            for has_ended in [
-                pod & PHASE == COMPLETED or (pod & PHASE >= TERMINATING and hosts.phase(state, place) == UNREACHABLE)
-            ]
-        ]
+        pods = []
+        for pod, slot in hosts.pods(state):
+            has_ended = pod & PHASE == COMPLETED or (pod & PHASE >= TERMINATING and hosts.phase(state, slot) == UNREACHABLE)
+            pods.append(in_phase(pod & ~AWAITED, COMPLETED if has_ended else AVAILABLE))
+        return pods
 
 
 def creation(world: World, operation: Creation) -> PodChange:
-    """A new pod. One that names its node is there at once."""
-    named = world.templates.of(operation.pod).node_name
-    if named:
-        return PodChange("create", NOWHERE, GONE, world.topology.number[named], in_phase(operation.pod, STARTING))
+    """Return the change that creates a pod. A pod with a nodeName is bound from the start."""
+    node_name = world.templates.of(operation.pod).node_name
+    if node_name:
+        return PodChange("create", NOWHERE, GONE, world.topology.number[node_name], in_phase(operation.pod, STARTING))
     return PodChange("create", NOWHERE, GONE, world.topology.number[operation.node] if operation.node else NOWHERE, operation.pod)
 
 
 def _selections(classes: Sequence[Sequence[Operation]], size: int) -> Iterator[list[Operation]]:
-    """All ways to take so many of operations that are equal within each class."""
+    """Yield all ways to choose `size` operations, where those within a class are interchangeable."""
     if not size:
         yield []
         return
-    for index, some in enumerate(classes):
+    for index, members in enumerate(classes):
         spare = sum(map(len, classes[index + 1 :]))
-        for count in range(min(size, len(some)), max(1, size - spare) - 1, -1):
+        for count in range(min(size, len(members)), max(1, size - spare) - 1, -1):
             for rest in _selections(classes[index + 1 :], size - count):
-                yield [*some[:count], *rest]
+                yield [*members[:count], *rest]

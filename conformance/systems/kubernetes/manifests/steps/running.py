@@ -1,4 +1,9 @@
-"""Steps of pods on nodes. The phases of a pod stand in for the kubelet; its admission and taint eviction are those of impl/."""
+"""The life cycle of a bound pod in `kubeproof manifests`: it starts, becomes ready and available, and terminates.
+
+No kubelet runs in this model. A pod just advances through its phases, one move at a time and with any delay, unless something
+blocks it: a dead node, a missing ConfigMap, or a volume that is still attached elsewhere. Only the kubelet's admission check
+and the eviction by taints use the code of `impl/`.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,7 @@ KUBELET = "kubelet"
 
 
 def kubelet_move(world: World, state: State, node: int, pod: int, *, may_be_misplaced: bool = False) -> Move | None:
-    """The next step of a pod that is bound, if it has one. A scheduler with a stale view may have misplaced it."""
+    """Return the next step of a bound pod, if any. `may_be_misplaced` says that a stale scheduler may have bound it."""
     phase = pod & PHASE
     if phase == UNREADY or world.hosts.all[state.nodes[node]].phase >= DEAD:
         return None
@@ -54,7 +59,7 @@ def kubelet_move(world: World, state: State, node: int, pod: int, *, may_be_misp
 
 
 def taint_move(world: World, state: State, node: int, pod: int) -> Move | None:
-    """The deletion of a pod that does not tolerate a taint of its node for ever."""
+    """Return the deletion of a pod that does not permanently tolerate a taint of its node, or None."""
     if pod & PHASE >= TERMINATING or not world.expires[pod, node, world.hosts.all[state.nodes[node]].phase]:
         return None
     change = world.deletion("delete", state, node, pod)
@@ -63,10 +68,10 @@ def taint_move(world: World, state: State, node: int, pod: int) -> Move | None:
 
 def is_attached_elsewhere(world: World, state: State, node: int, pod: int) -> bool:
     """Whether a pod on another node still uses a volume that only one node can have."""
-    claims = {each for each in world.templates.of(pod).claims if world.inventory.storage.claims[each].is_attached}
+    claims = {claim for claim in world.templates.of(pod).claims if world.inventory.storage.claims[claim].is_attached}
     return bool(claims) and any(
-        place not in (node, NOWHERE) and other & PHASE > STARTING and not claims.isdisjoint(world.templates.of(other).claims)
-        for other, place in world.hosts.pods(state)
+        slot not in (node, NOWHERE) and other & PHASE > STARTING and not claims.isdisjoint(world.templates.of(other).claims)
+        for other, slot in world.hosts.pods(state)
     )
 
 
