@@ -1,4 +1,9 @@
-"""A real controller manager or scheduler behind its gate."""
+"""Runs a real kube-controller-manager or kube-scheduler under the control of `kubeproof replay --real`.
+
+The process reaches the API server only through a proxy, its *gate* (gate.py), which holds back its writes and watch events.
+`Component` starts it with flags that make it take over quickly and never lose its Lease by accident. attempt.py can then
+single-step it: release events one by one, wait until it is idle, reject a write, pause it or kill it.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,9 @@ from kubeproof.conformance.systems.kubernetes.objects import fields
 from kubeproof.impl.client.requests import LEASES
 from kubeproof.impl.control_plane.names import SCHEDULER
 
-LEASE, RENEW_DEADLINE, RETRY_PERIOD = "1h", "50m", "1s"
+LEASE = "1h"
+RENEW_DEADLINE = "50m"
+RETRY_PERIOD = "1s"
 """A busy machine must not cost the leader its Lease. A takeover shortens the Lease instead."""
 QUIET_S = 0.02
 PREFERRED = "kubeproof/preferred"
@@ -49,6 +56,7 @@ class Component:
         self._process = Process(plane.guard, executable, self._configure(controllers))
 
     def _configure(self, controllers: Collection[str]) -> dict[str, object]:
+        """Write the component's configuration files, and return its flags."""
         kubeconfig = self._plane.guard.folder / f"{self.gate.server_port}.kubeconfig"
         write_kubeconfig(kubeconfig, {"gate": self.gate.url}, self._plane.identity.certificate, self._plane.client.token)
         if self.executable != SCHEDULER:
@@ -89,7 +97,9 @@ class Component:
         def is_active() -> bool:
             self._process.require_running()
             informers = self.gate.informers.copy()
-            watches = bool(informers) and informers.keys() >= {*collections} and all(each.write for each in informers.values())
+            watches = (
+                bool(informers) and informers.keys() >= {*collections} and all(informer.write for informer in informers.values())
+            )
             return watches and self._find_leader() not in ("", self._predecessor)
 
         wait_for(is_active, f"{self.executable} to become leader", self._limits)

@@ -1,4 +1,9 @@
-"""The real etcd and kube-apiserver on loopback, with the faults that concern them."""
+"""Runs a real etcd cluster and kube-apiserver on loopback, for `kubeproof replay --real`.
+
+The executables come from the PATH, and all data is temporary. `ControlPlane` also implements the faults of a counterexample
+that concern these two: stopping the API server, losing etcd's quorum, and restoring etcd from a backup. component.py starts the
+controller manager and the scheduler.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Reads a Run of `explore failover`: its steps as data, and the property that they violate."""
+"""Reads and validates a counterexample of `kubeproof explore failover`, for `kubeproof replay --real`.
+
+The trace has the initial objects and the API requests of each step. This module also runs its path through the model again, to
+find which property it violates, and to fill in the requests that older traces lack. The requests will go to a real API server,
+so they may write only to the few kinds that the model has.
+"""
 
 from __future__ import annotations
 
@@ -33,8 +38,8 @@ class RecordedStep(NamedTuple):
     @property
     def writes(self) -> list[Request]:
         """The writes that have an effect or fail. A real component need not send the others."""
-        sent = [each for each in self.data.requests if find_target(each.method, each.path)]
-        writes = [each for each in sent if each.changed or each.code is None or each.code >= 400]
+        sent = [request for request in self.data.requests if find_target(request.method, request.path)]
+        writes = [request for request in sent if request.changed or request.code is None or request.code >= 400]
         # Whether a sync ends with an update of the status also depends on counts that a Run omits.
         ends_in_conflict = len(writes) > 1 and writes[-1].code == 409 and writes[-1].path.endswith("/status")
         return writes[:-1] if ends_in_conflict else writes

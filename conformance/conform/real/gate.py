@@ -1,6 +1,10 @@
-"""A proxy between one component and the API server, which holds its writes and its watch events until they are released.
+"""The *gate*: an HTTPS proxy between one real component and the API server, which holds back writes and watch events.
 
-Reads, Leases and Events pass, and so does the initial state of each informer.
+It is how `kubeproof replay --real` imposes the interleaving of a counterexample on an unmodified binary. A write blocks as a
+`HeldWrite` until the replay supplies its response. Watch events queue up until they are released one by one, and the gate
+mirrors each informer's cache, so that it knows what the component has observed.
+
+Reads, Leases and Events pass through, and so does the initial state of each informer.
 """
 
 from __future__ import annotations
@@ -125,7 +129,8 @@ class Gate(ThreadingHTTPServer):
             informer = self.informers[min(ready)[1]]
             event = informer.pending.popleft()
             _apply(event, informer.cached)
-            self.events += event["type"] != "BOOKMARK"
+            if event["type"] != "BOOKMARK":
+                self.events += 1
             assert informer.write is not None
             with suppress(OSError):  # The component has closed the watch, and is going to open another one.
                 informer.write(json.dumps(event).encode() + b"\n")

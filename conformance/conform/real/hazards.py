@@ -1,6 +1,8 @@
-"""Decides the properties of `explore failover` on what has happened in a real cluster. They share no code with the model's.
+"""The final check of `kubeproof replay --real`: whether the hazard of a counterexample has occurred in the real cluster.
 
-Each check returns a sentence about the violation, or None.
+`CHECKS` has a function for each property of `explore failover` that a replay can decide, such as surplus pods or an
+overcommitted node. It inspects the real objects and writes of an attempt, and returns a sentence about the violation, or None.
+The checks share no code with the model's properties, so that they confirm it independently.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Renews the Leases of nodes in place of their kubelets, so that the node lifecycle controller can tell which ones are lost."""
+"""Renews the Leases of nodes in a background thread, since no kubelets run in `kubeproof replay --real`.
+
+Without heartbeats, the real node lifecycle controller would declare every node unreachable. To disconnect a node, attempt.py
+removes it from `connected`, and the controller notices after its grace period.
+"""
 
 from __future__ import annotations
 

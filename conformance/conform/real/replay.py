@@ -1,4 +1,9 @@
-"""Confirms or refutes counterexamples of `explore failover` on the real components from the PATH."""
+"""The entry point of `kubeproof replay --real`: confirms or refutes a counterexample on real Kubernetes components.
+
+It starts a control plane from the PATH, takes the steps that `explore failover` has found (attempt.py), and checks for the
+hazard (hazards.py). The verdict is `violated` if the hazard occurs, and `holds` if the real cluster contradicts the
+counterexample. An attempt can also fail by bad timing, so there are up to three before the verdict is `unknown`.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +43,7 @@ class RealCluster:
 
     def replay(self, path: str, limits: Limits) -> Result:
         """Return `violated` if a counterexample recurs, `holds` if it is refuted, and else `unknown`. Raises InvalidInput."""
-        begun = time.perf_counter()
+        started = time.perf_counter()
         details = ReplayDetails(version=None, attempts=0, steps=None, evidence=[])
         violated = None
         try:
@@ -57,7 +62,7 @@ class RealCluster:
         except (Inconclusive, LimitReached) as problem:
             verdict = Verdict.UNKNOWN
             message = f"neither confirmed nor refuted: {problem}"
-        result = Result(path, REPLAY, verdict, violated, shortened(message), time.perf_counter() - begun, details)
+        result = Result(path, REPLAY, verdict, violated, shortened(message), time.perf_counter() - started, details)
         return about(result, violated or REPLAY)
 
     def _confirm(self, counterexample: Counterexample, limits: Limits, details: ReplayDetails) -> str:

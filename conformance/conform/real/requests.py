@@ -1,4 +1,9 @@
-"""What a request is about, and how real objects correspond to those of a Run."""
+"""Matches real API requests and objects with those of a model's counterexample, for `kubeproof replay --real`.
+
+The two are never equal: real objects have other UIDs and generated names, and many fields that the model omits. `find_target`
+parses a request into its verb and object. `summarize` projects an object onto the fields that the model knows, and a write that
+changes none of them is mere *bookkeeping*. `Names` translates names and UIDs in both directions.
+"""
 
 from __future__ import annotations
 
@@ -127,7 +132,7 @@ class Names:
 
 def _translate(value: Any, names: dict[str, str]) -> Any:
     if isinstance(value, dict):
-        return {names.get(field, field): _translate(each, names) for field, each in value.items()}
+        return {names.get(field, field): _translate(child, names) for field, child in value.items()}
     if isinstance(value, list):
-        return [_translate(each, names) for each in value]
+        return [_translate(child, names) for child in value]
     return names.get(value, value) if isinstance(value, str) else value

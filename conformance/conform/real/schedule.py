@@ -1,4 +1,8 @@
-"""The scheduled times of a CronJob. In a Run they are steps, while the real controller reads the clock."""
+"""Gives a CronJob a real schedule that fits the steps of a counterexample, for `kubeproof replay --real`.
+
+In the model, "the next scheduled time arrives" is just a step, but the real CronJob controller reads the clock. So the CronJob
+is rewritten to be due now, and again every two minutes for each such step. The replay takes that step by waiting.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +25,7 @@ class Schedule:
 
     def apply(self, cron_job: Object) -> Object:
         """Return a CronJob with these times, of which the first is due."""
-        minutes = ",".join(str(time.gmtime(each).tm_min) for each in (self._first, *self._later))
+        minutes = ",".join(str(time.gmtime(due).tm_min) for due in (self._first, *self._later))
         spec = cron_job["spec"] | {"schedule": f"{minutes} * * * *", "timeZone": "UTC"}
         # Without a last time, the controller ignores the times before the creation of the CronJob.
         return cron_job | {"spec": spec, "status": {"lastScheduleTime": timestamp(self._first - MINUTE_S)}}

@@ -1,4 +1,8 @@
-"""The two ways in which an attempt ends early, and waiting that ends it when it takes too long."""
+"""The two exceptions that end an attempt of `kubeproof replay --real` early, and polling with a timeout.
+
+`Refuted` means that the real cluster contradicts the counterexample. `Inconclusive` means that the attempt has failed for
+another reason, and may be retried. A timeout is always inconclusive: a slow machine must not refute a hazard.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,11 @@
-"""Lets the writes of a Run happen in the real cluster, and compares their outcomes with those in the Run."""
+"""Carries out each write of a counterexample in the real cluster, and checks that it has the same outcome as in the model.
+
+attempt.py calls this for `kubeproof replay --real`. The writes of users and kubelets are sent directly. For a controller, this
+waits until the real process sends a matching write to its gate, and delivers that. Meanwhile its *bookkeeping* (updates of
+fields that the model omits) passes, and its other writes are rejected, so that it syncs again.
+
+Another outcome refutes the counterexample, unless the replay itself may have caused it, which is inconclusive.
+"""
 
 from __future__ import annotations
 
@@ -52,13 +59,14 @@ class Writes:
         waiting = sorted(objects, key=lambda value: bool(fields.owners(value)))
         while waiting:
             uids = {fields.uid(value) for value in waiting}
-            value = next((each for each in waiting if uids.isdisjoint(owner["uid"] for owner in fields.owners(each))), waiting[0])
+            ready = (candidate for candidate in waiting if uids.isdisjoint(owner["uid"] for owner in fields.owners(candidate)))
+            value = next(ready, waiting[0])  # If owners form a cycle, none is ready.
             waiting.remove(value)
             self._create_object(value)
 
     def _create_object(self, value: Object) -> None:
         new = self.names.to_real(value)
-        new["metadata"] = {name: each for name, each in new["metadata"].items() if name not in SET_BY_THE_SERVER}
+        new["metadata"] = {name: content for name, content in new["metadata"].items() if name not in SET_BY_THE_SERVER}
         if new["kind"] == "Job":
             new["spec"]["manualSelector"] = True  # Its selector has the uid that the Job has had in the model.
         if new["kind"] == "Pod":

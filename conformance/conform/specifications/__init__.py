@@ -1,13 +1,17 @@
-"""Checks that each write of a real component is a step of the specifications in models/ that describe its controller.
+"""Refinement checking for `kubeproof conform`: each write of a real controller must be a step of its specification.
 
-The mappings are those of systems/kubernetes/refinement/. A write is explained from the objects that were stored before it, or
-else from an earlier state that the controller's informers may still have had. What others write is not checked.
+The specifications are those in models/, with the refinement mappings of systems/kubernetes/refinement/. A write may be
+justified by the stored objects, or by an earlier state that the controller's informers may still have had. The writes of other
+actors are not checked.
 
-These specifications of the control plane cannot be followed in the writes of a test:
+checking.py is the entry point, and views.py reconstructs the possible states of the caches. For each specification,
+workloads.py or cluster.py selects the objects that matter for a write (excerpt.py).
+
+These specifications of the control plane cannot be checked on the writes of a test:
 
 - `nodes` is about the times at which Leases are renewed. A record has neither Leases nor the controller's clock.
-- `scheduling` is about the scheduler's cache and its bindings in flight. What bindings show of it is that a pod fits, which is
-  the guard of `conditional_binding`.
+- `scheduling` is about the scheduler's cache and its bindings in flight. Bindings reveal only whether a pod fits, which is the
+  guard of `conditional_binding`.
 - `control_plane` is about the election, which the harness decides by letting Leases expire.
 - `api`, `admission`, `kubelets` and `cloud` describe other components.
 """

@@ -1,4 +1,10 @@
-"""Checks the writes of one test against each specification that is about a replaced controller."""
+"""Checks the writes of one test of `kubeproof conform` against the formal specifications of the tested controllers.
+
+Each write is checked on its own. The relevant objects are mapped to a state of the specification, and the write must be an
+action from there, or change nothing that it mentions (a stutter). If the current objects do not justify the write, the stale
+states that the controller's cache may have had are tried. A rejection with a *caveat*, such as a feature that the specification
+does not model, counts as unchecked and not as violated.
+"""
 
 from __future__ import annotations
 
@@ -49,11 +55,11 @@ def check_refinement(setup: Mapping[Key, Object], writes: Sequence[RecordedWrite
                 checked.add(oracle.name)
                 continue
             write = views.writes[index]
-            deed = sentences.sentence(write.actor, [sentences.of_change(write.old, write.new)])
+            description = sentences.sentence(write.actor, [sentences.of_change(write.old, write.new)])
             if decision.caveat:
-                unchecked.setdefault(oracle.name, f"{deed}, which the specification cannot decide: {decision.caveat}")
+                unchecked.setdefault(oracle.name, f"{description}, which the specification cannot decide: {decision.caveat}")
             else:
-                violated[oracle.name] = RuleViolation(writes[index].step, f"{deed}, but {decision.rejection}")
+                violated[oracle.name] = RuleViolation(writes[index].step, f"{description}, but {decision.rejection}")
                 break
     return Refinement(frozenset(checked | violated.keys()), violated, unchecked)
 
