@@ -1,4 +1,9 @@
-"""`kubeproof operator`: test an unmodified operator with crashes, stale caches and changes of leader."""
+"""`kubeproof operator`: tests an unmodified operator with crashes, stale caches and changes of leader.
+
+A plan is a YAML file with a user's steps, and a campaign runs it many times, each with another fault. This module has the
+options of a campaign, which `kubeproof conform` shares. Without a command line for the operator, it takes that and the defaults
+from the repository's configuration, as `kubeproof verify` does. The campaign starts in operators/result.py.
+"""
 
 from __future__ import annotations
 
@@ -143,7 +148,7 @@ def operator(
 
 
 def configured_job(configured: Configured, out: Path | None, cluster: Cluster | None, release: Release | None = None) -> Job:
-    """The job of `kubeproof verify` for an entry of `operators`."""
+    """Return the job of `kubeproof verify` for an entry of `operators`."""
     folder = None if out is None else str(out / re.sub(r"\W+", "-", configured.plan).strip("-"))
     options = Options(configured.faults, configured.service_account, configured.patience, out=folder, cluster=cluster)
     options = _add_releases(options._replace(release=release), configured)
@@ -161,6 +166,7 @@ def _add_releases(options: Options, configured: Configured | None) -> Options:
 
 
 def _configured(plan: str) -> Configured:
+    """Return the configuration's entry for a plan. Raises UsageError unless there is exactly one."""
     from kubeproof.conformance.scenarios.project import read_project
 
     project = read_project(Path())
@@ -173,11 +179,11 @@ def _configured(plan: str) -> Configured:
 
 
 def _job(plan: str, command: str | Sequence[str], options: Options, network: str, stubs: Sequence[str]) -> Job:
-    def judge(file: str, limits: Limits) -> Result:
+    def check_plan(file: str, limits: Limits) -> Result:
         from kubeproof.conformance.operators.result import check_operator
 
         surroundings = Surroundings.parse(network, stubs)
         with progress() as show:
             return check_operator(file, words_of(command), options._replace(progress=show, surroundings=surroundings), limits)
 
-    return Job("operator", plan, judge, operator_lines)
+    return Job("operator", plan, check_plan, operator_lines)

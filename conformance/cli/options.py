@@ -1,4 +1,9 @@
-"""Options shared by several commands."""
+"""The click options that several commands share, so that they are spelled and behave alike everywhere.
+
+Three decorators build on each other: `report_options` adds `--json` and the result files, `limit_options` also the limits of
+time and memory, and `engine_options` also `--require`. Instead of all these values, the command receives one Report
+(output.py). Result files are opened before the work starts, so that an unwritable path fails early.
+"""
 
 from __future__ import annotations
 
@@ -76,17 +81,13 @@ def report_options(command: Callable[..., int]) -> Callable[..., int]:
         if page is not None:
             require_extra()
         with ExitStack() as stack:
-            files = tuple(
-                (write, stack.enter_context(replacing(path, option)))
-                for option, path, write in (
-                    ("--junit", junit, _write_junit),
-                    ("--sarif", sarif, write_sarif),
-                    ("--report", page, write_report),
-                )
-                if path is not None
-            )
-            shown = annotate if os.environ.get("GITHUB_ACTIONS") == "true" else _nothing
-            return command(report=Report(as_json, files, shown, time_limit, memory_limit, required), **arguments)
+            writers = ("--junit", junit, _write_junit), ("--sarif", sarif, write_sarif), ("--report", page, write_report)
+            files = []
+            for option, path, write in writers:
+                if path is not None:
+                    files.append((write, stack.enter_context(replacing(path, option))))
+            annotator = annotate if os.environ.get("GITHUB_ACTIONS") == "true" else _nothing
+            return command(report=Report(as_json, tuple(files), annotator, time_limit, memory_limit, required), **arguments)
 
     return reporting
 

@@ -1,4 +1,9 @@
-"""The output of results: JSON Lines for programs, a few lines of text for people."""
+"""The loop that all checking commands share: check each input, print its result, and return one exit code.
+
+A Job is one input with the function that checks it. It turns exceptions into results, so that one bad input hides no other. A
+Report holds the user's choices of output and limits. It prints each result as text or JSON as soon as it is ready, applies
+`--require`, and finally writes the files for CI. The functions at the top choose the file and line at which CI shows a result.
+"""
 
 from __future__ import annotations
 
@@ -32,11 +37,15 @@ INTERNAL_ERROR = 4
 
 
 def row(*cells: tuple[object, int]) -> str:
-    """A line of a table: texts aligned to the left, numbers to the right, each with its width."""
-    texts = (
-        printable(value).ljust(width) if isinstance(value, str) else ("-" if value is None else f"{value:,}").rjust(width)
-        for value, width in cells
-    )
+    """Return a line of a table from values and their widths. Texts are aligned to the left, and numbers to the right."""
+    texts = []
+    for value, width in cells:
+        if isinstance(value, str):
+            texts.append(printable(value).ljust(width))
+        elif value is None:
+            texts.append("-".rjust(width))
+        else:
+            texts.append(f"{value:,}".rjust(width))
     return "  ".join(texts).rstrip()
 
 
@@ -63,9 +72,9 @@ def _read_place(result: Result) -> tuple[str, int]:
     details = result.details
     evidence = get_evidence(result)
     line = get_line(result) or next((item.line for item in evidence if item.line), None)
-    own = re.sub(r"\.py:\w+$", ".py", result.subject)  # a model may be FILE.py:NAME
-    if line is None and os.path.isfile(own):
-        return own, 1
+    input_file = re.sub(r"\.py:\w+$", ".py", result.subject)  # a model may be FILE.py:NAME
+    if line is None and os.path.isfile(input_file):
+        return input_file, 1
     if line is None and isinstance(details, ExplorationDetails) and details.at and details.counterexample:
         return details.counterexample, details.at.line
     file = next((item.file for item in evidence if item.line == line and item.file), None)
@@ -109,7 +118,7 @@ Judge = Callable[[str, Limits], Result]
 
 
 class Job(NamedTuple):
-    """A subject of a kind (Result.kind), and how it is judged and shown."""
+    """One input of a command, with the kind of its result, the function that checks it, and the one that formats the result."""
 
     kind: str
     subject: str
@@ -117,7 +126,9 @@ class Job(NamedTuple):
     lines: Lines = lines_for_people
 
     def result(self, limits: Limits) -> Result:
-        """Judge the subject. An exception inside the engine is our bug, not the subject's, so its verdict is `unknown`."""
+        """Check the input. An exception inside the engine is our bug, and says nothing about the input: the verdict is
+        `unknown`.
+        """
         begun = time.perf_counter()
         try:
             return self.judge(self.subject, limits)
@@ -128,7 +139,10 @@ class Job(NamedTuple):
 
 
 def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]], lines: Lines) -> Iterator[Job]:
-    """Yield a job for each of a subject's results. The first one computes all, so that its errors are those of any subject."""
+    """Yield a job for each result of an input that has several. Each job must have run before the next is requested.
+
+    The first job computes all results, so that its exceptions are handled like those of any job.
+    """
     found: list[Result] = []
 
     def result(number: int, _subject: str, limits: Limits) -> Result:
@@ -141,15 +155,15 @@ def split_job(kind: str, subject: str, results: Callable[[Limits], list[Result]]
 
 
 ResultFile = tuple[Callable[[BinaryIO, Sequence[Result]], None], BinaryIO]
-"""Writes results in a format of other tools, and the file."""
+"""The function that writes results in a format such as JUnit, and the open file."""
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """The requested output of results (text or JSON, and files for other tools) and the limits for each subject.
+    """The requested output of results (text or JSON, and files for other tools) and the limits for each input.
 
-    `annotate` is called with each result at once. A `required` property must be checked for every subject that has it, and some
-    subject must have it. If there is only one subject (`is_single`), its own result says so.
+    `annotate` is called with each result immediately. A `required` property must be checked for every input that has it, and
+    some input must have it. If there is only one input (`is_single`), its own result reports a missing one.
     """
 
     as_json: bool
@@ -168,9 +182,10 @@ class Report:
         lines: Lines = lines_for_people,
         executor: Executor | None = None,
     ) -> int:
-        """Judge subjects of one kind, with an executor several at once. Returns the exit code.
+        """Check inputs of one kind, in parallel if there is an executor, and return the exit code.
 
-        An executor may send `judge` to other machines, so it must not refer to this report, which has open files.
+        An executor may send the checking function to other machines, so that must not refer to this report, which has open
+        files.
         """
         report = replace(self, is_single=len(subjects) == 1)
         if executor is not None:
@@ -181,9 +196,9 @@ class Report:
         return report.work(Job(kind, subject, judge, lines) for subject in subjects)
 
     def work(self, jobs: Iterable[Job], limits: Callable[[], Limits] | None = None) -> int:
-        """Judge one subject after the other, print each result at once, and return the exit code of them all.
+        """Run one job after the other, print each result immediately, and return the exit code of them all.
 
-        Without `limits`, those of the command line apply to each subject.
+        Without `limits`, those of the command line apply to each job.
         """
         limits = limits or (lambda: Limits(self.time_limit, self.memory_limit))
         return self.end([self.print(job.result(limits()), job.lines) for job in jobs])
@@ -199,23 +214,23 @@ class Report:
         """Return the result as it is reported: it does not hold if it has checked less than is required."""
         if counted_as(result) is not Verdict.HOLDS:
             return result
-        own = names_of(result)
-        required = [translate_id(name, own) for name in self.required]
-        return requiring(substantiated(result), [name for name in required if self.is_single or name in own])
+        known = names_of(result)
+        required = [translate_id(name, known) for name in self.required]
+        return requiring(substantiated(result), [name for name in required if self.is_single or name in known])
 
     def end(self, results: Sequence[Result]) -> int:
         """Finish the output after all results, and return the exit code."""
         if not self.is_single:
-            own = {name for result in results for name in names_of(result)}
-            results = [*results, *map(self.print, unmatched([translate_id(name, own) for name in self.required], results))]
+            known = {name for result in results for name in names_of(result)}
+            results = [*results, *map(self.print, unmatched([translate_id(name, known) for name in self.required], results))]
         for write, file in self.files:
             write(file, results)
-        has_failed = any(each.verdict is Verdict.UNKNOWN and each.message.startswith(PREFIX) for each in results)
-        return INTERNAL_ERROR if has_failed else exit_code(map(counted_as, results))
+        has_internal_error = any(each.verdict is Verdict.UNKNOWN and each.message.startswith(PREFIX) for each in results)
+        return INTERNAL_ERROR if has_internal_error else exit_code(map(counted_as, results))
 
 
 def counted_as(result: Result) -> Verdict:
-    """The verdict for the exit code and for CI. A scenario or mutant that holds but should be violated has failed."""
+    """Return the verdict for the exit code and for CI. A scenario or mutant that holds but should be violated has failed."""
     details = result.details
     misses_violation = False
     if isinstance(details, MutantDetails):

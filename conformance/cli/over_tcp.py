@@ -1,6 +1,8 @@
-"""Replays counterexamples of PySyncObj from the start, over its own transport on loopback.
+"""A maintainer's script that confirms counterexamples of the Raft library PySyncObj over real sockets.
 
-`python -m kubeproof.conformance.cli.over_tcp RUN...`, where each Run was written by `kubeproof explore`.
+The explorer replaces the library's network, so a violation could be an artefact of that. This replays the same steps from the
+start over PySyncObj's own TCP transport on loopback. Run `python -m kubeproof.conformance.cli.over_tcp RUN...`, where each Run
+was written by `kubeproof explore`.
 """
 
 from __future__ import annotations
@@ -28,10 +30,10 @@ def retake(path: str) -> str:
         raise InvalidInput(path, 1, "options.node: expected a version of PySyncObj")
     if not scenario.size["capacity"]:
         raise InvalidInput(path, 1, "options.size.capacity: expected members that are connected, as over TCP")
-    way = list(recorded.take(model, numbers, Limits()))
-    system.node.retake([way], over_tcp=True)
-    wrong = broken(model, way[-1][1]) if way else None
-    return f"{system.node.name}: all {len(way)} steps again over TCP; {f'{wrong.id} is broken' if wrong else 'all holds'}"
+    steps = list(recorded.take(model, numbers, Limits()))
+    system.node.retake([steps], over_tcp=True)
+    violated = broken(model, steps[-1][1]) if steps else None
+    return f"{system.node.name}: all {len(steps)} steps again over TCP; {f'{violated.id} is broken' if violated else 'all holds'}"
 
 
 if __name__ == "__main__":

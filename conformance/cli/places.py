@@ -1,4 +1,9 @@
-"""Finds the file of the repository at which CI shows a result of `kubeproof manifests`. Code hosts drop any other place."""
+"""Finds the file of the repository at which CI shows a result of `kubeproof manifests`.
+
+Code hosts drop an annotation whose file does not exist, and manifests often come from `helm template` through a pipe. So
+candidates are tried from the most exact to the most general: the named file, the object's definition or template, a file in the
+message, the chart, and at last kubeproof's configuration.
+"""
 
 from __future__ import annotations
 
@@ -52,6 +57,7 @@ def _guess(result: Result, named: Location, place: Place) -> Iterator[Location]:
 
 
 def _find_object(kind: str, name: str, source: str | None) -> Iterator[Location]:
+    """Yield where an object may be written. `source` is Helm's name of its template, such as CHART/templates/web.yaml."""
     if source is None:
         yield from filter(None, [_index_objects(Path.cwd()).locate(kind, name)])
         return

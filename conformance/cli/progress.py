@@ -1,4 +1,7 @@
-"""A line on the terminal that shows a command's progress."""
+"""Shows the progress of a long command in one line on stderr, which is overwritten and finally cleared.
+
+Only a terminal gets it. In the log of a CI job, every update would stay.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +15,7 @@ from kubeproof.conformance.run.terminal import get_unescaped_stderr, rewrite_lin
 
 @contextmanager
 def progress() -> Iterator[Callable[[str], None] | None]:
-    """A function that replaces the text of the progress line, which is cleared at the end. None if stderr is not a terminal."""
+    """Yield a function that replaces the text of the line, or None if stderr is not a terminal."""
     if not sys.stderr.isatty():
         yield None
         return

@@ -1,4 +1,8 @@
-"""`kubeproof prove` and `kubeproof spec`: prove and print the specifications."""
+"""`kubeproof prove`, which proves specifications with an SMT solver, and `kubeproof spec`, which prints or exports one.
+
+This module parses the options, and formats a table row for each property or mutant. A mutant is a deliberately broken protocol,
+which must violate a property. The proofs are run by proofs/.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +17,7 @@ from kubeproof.conformance.cli.completion import completing
 from kubeproof.conformance.cli.options import cluster_option, engine_options
 from kubeproof.conformance.cli.output import Report, row
 from kubeproof.conformance.cli.progress import progress
-from kubeproof.conformance.report.results import coloured, printable
+from kubeproof.conformance.report.results import INDENT, coloured, printable
 from kubeproof.conformance.run.details.proof import MutantDetails, ProofDetails, SolverDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.properties import counted
@@ -23,7 +27,6 @@ if TYPE_CHECKING:
     from kubeproof.conformance.proofs.work import Progress
     from kubeproof.conformance.workers.cluster import Cluster
 
-INDENT = " " * 10
 NAME = 44
 
 
@@ -89,14 +92,14 @@ def prove(
     with progress() as show:
         hints = {} if update_hints and not mutants else load_hints(set(names) & set(catalogue.NAMES))
         opinion = satisfiable if second_opinion else None
-        shown = no_progress if show is None else _counted(show)
+        on_progress = no_progress if show is None else _counted(show)
         executor = cluster or processes(jobs or available_processors())
-        how = How(executor, hints, update_hints, opinion, shown, resumes=True)
+        how = How(executor, hints, update_hints, opinion, on_progress, resumes=True)
         limits = Limits(report.time_limit, report.memory_limit)
         aliases = find_ids(property_ or "")
-        judged = check_all_mutants(names, how, limits) if mutants else prove_all(names, property_, how, limits, aliases)
+        pending = check_all_mutants(names, how, limits) if mutants else prove_all(names, property_, how, limits, aliases)
         results = []
-        for result in judged:
+        for result in pending:
             if show is not None:
                 show("")
             results.append(report.print(result, lambda each: lines(each, explain)))
@@ -143,7 +146,7 @@ def _counted(show: Callable[[str], None]) -> Progress:
 
 
 def proof_lines(result: Result, explain: bool) -> list[str]:
-    """A property with its obligations, the proved ones and the CPU time. With `explain`, also its sentence and dependencies."""
+    """Return a property with its obligations and the solver's time. With `explain`, add its sentence and dependencies."""
     details = result.details
     if not isinstance(details, ProofDetails) or (details.evidence and result.verdict is Verdict.INVALID):
         return [f"{coloured(result.verdict)}  {printable(result.message)}"]
@@ -174,7 +177,7 @@ def _explain_proof(details: ProofDetails) -> Iterator[str]:
 
 
 def mutant_lines(result: Result, explain: bool) -> list[str]:
-    """An incorrect protocol and the property that it violates. With `explain`, also the reason."""
+    """Return an incorrect protocol and the property that it violates. With `explain`, add the reason."""
     details = result.get_details(MutantDetails)
     outcome = "as expected" if result.verdict is details.expected else "NOT AS EXPECTED"
     cells = row((result.subject, 56), (result.property or "nothing breaks", 30))

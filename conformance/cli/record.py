@@ -1,4 +1,11 @@
-"""`kubeproof record`: record a real system."""
+"""`kubeproof record`: records traces of real systems, which `kubeproof check` then checks.
+
+- `record etcd` starts an etcd, or connects to one, and records random requests, optionally under faults.
+- `record kubernetes` only lists and watches a running cluster.
+- `record kubernetes-answers` sends a script of requests to a test cluster, to compare its responses with the reference's.
+
+This module has the options; the recorders are in record/.
+"""
 
 from __future__ import annotations
 
@@ -119,6 +126,7 @@ def record_control_plane(
     """
     from kubeproof.conformance.record.kubernetes.watches import record
 
+    # Written with `not`, so that NaN is rejected, too.
     if seconds is not None and not seconds < YEAR_S:
         raise click.BadParameter("expected less than a year", param_hint="--seconds")
     done = record(kubeconfig, out, seconds, contexts, all_fields=all_fields)

@@ -1,4 +1,9 @@
-"""`kubeproof recorder`."""
+"""`kubeproof recorder`: copies tracing code for a Raft library into the user's project.
+
+To check a program that uses hashicorp/raft, for example, that program has to print a trace. recorders/ has a small wrapper for
+each supported library, as source code that the user builds in. All target files are checked before any is written, so a
+conflict leaves no partial copy.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""`kubeproof replay`: reproduce a recorded Run."""
+"""`kubeproof replay`: runs a stored counterexample or simulation again.
+
+By default it runs on the code that produced it (scenarios/replay.py), and `holds` means that every event recurs. With `--real`,
+a counterexample of a failover is forced on real etcd and Kubernetes (conform/real/), to learn whether the finding is true of
+those or only of the reference.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +14,7 @@ import click
 
 from kubeproof.conformance.cli.options import engine_options
 from kubeproof.conformance.cli.output import Report
-from kubeproof.conformance.report.results import lines_for_people
+from kubeproof.conformance.report.results import INDENT, lines_for_people
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.properties import about
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -59,7 +64,8 @@ def replayed(run: str, limits: Limits, node: str | None = None, model: str | Non
 
 
 def _lines(result: Result) -> list[str]:
-    """The result for people. After a counterexample, `holds` alone could be read as "the bug is fixed"."""
-    first, *others = lines_for_people(result)
-    reproduced = ["          every event is as recorded"] if result.verdict is Verdict.HOLDS else []
-    return [first, *reproduced, *others]
+    """Return the result with an explicit success. For a counterexample, `holds` alone could be read as "the bug is fixed"."""
+    lines = lines_for_people(result)
+    if result.verdict is Verdict.HOLDS:
+        lines.insert(1, f"{INDENT}every event is as recorded")
+    return lines

@@ -1,4 +1,8 @@
-"""CI systems know a file by its path from the root of the repository, wherever a command runs."""
+"""Makes paths relative to the root of the repository, for annotations, JUnit and SARIF.
+
+CI systems identify a file by that path, but a command may run in any subfolder. The root is the nearest folder that has `.git`,
+or that the CI system names as its checkout.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Results as SARIF 2.1.0, which code hosts show beside the lines of a file."""
+"""Writes results as SARIF 2.1.0 for `--sarif`, the format in which code hosts such as GitHub import static analysis.
+
+Each violated property becomes a rule, and each finding an alert at its file and line. Invalid input is an error, too. An
+`unknown` verdict and a reachable hazard are warnings.
+"""
 
 from __future__ import annotations
 
@@ -31,9 +35,9 @@ def write_sarif(file: BinaryIO, results: Sequence[Result]) -> None:
     """Write the results that do not hold. The run's property bag says for every subject which properties were checked."""
     from importlib.metadata import version  # slow to import, and all commands import this module
 
-    failed = [each for result in results if counted_as(result) in LEVELS for each in findings_of(result)]
+    failed = [finding for result in results if counted_as(result) in LEVELS for finding in findings_of(result)]
     rules = [*{_rule(finding.result): _described(finding.result) for finding in failed}.values()]
-    hazards = [(result, each) for result in results for each in hazards_of(result)]
+    hazards = [(result, hazard) for result in results for hazard in hazards_of(result)]
     rules += {hazard.id: _hazard_rule(hazard) for _, hazard in hazards}.values()
     driver = {"name": "kubeproof", "version": version("kubeproof"), "rules": rules}
     subjects = [
@@ -53,7 +57,7 @@ def _rule(result: Result) -> str:
 
 
 def _described(result: Result) -> dict[str, object]:
-    """A rule with the three texts that GitHub's code scanning requires."""
+    """Return a rule with the three texts that GitHub's code scanning requires."""
     title, advice = _TEXTS[counted_as(result)]
     short = title.format(result.property or "A property")
     texts = {"shortDescription": short, "fullDescription": f"{short} in a kubeproof {result.kind}.", "help": advice}
@@ -82,7 +86,7 @@ def _hazard_rule(hazard: ExploredHazard) -> dict[str, object]:
 
 
 def _hazard(result: Result, hazard: ExploredHazard) -> dict[str, object]:
-    """A warning at the user's scenario file, or else at the last step in the hazard's Run."""
+    """Return a warning at the user's scenario file, or else at the last step in the hazard's Run."""
     path, line = place_of(result)
     if hazard.run and not os.path.isfile(path):
         path = hazard.run
@@ -96,6 +100,6 @@ def _hazard(result: Result, hazard: ExploredHazard) -> dict[str, object]:
 
 
 def _uri(path: str) -> str:
-    """A path as a URI reference (SARIF 2.1.0, section 3.10.1)."""
+    """Return a path as a URI reference (SARIF 2.1.0, section 3.10.1)."""
     shown = Path(relate_to_root(path))
     return shown.as_uri() if shown.is_absolute() else quote(os.fsencode(shown))

@@ -1,4 +1,12 @@
-"""`kubeproof serve`: the reference for a real kubectl."""
+"""`kubeproof serve`: runs the reference implementation as a server, for real clients such as kubectl or an operator's tests.
+
+This module rejects options that do not fit together, and starts one of four modes of serve/:
+
+- By default, one API server with a scheduler, controllers and simulated nodes.
+- With `-- COMMAND`, the same while that command runs. Afterwards the recorded trace is checked.
+- With `--masters`, a control plane of several nodes, optionally under faults.
+- With `--etcd`, only the store, over etcd's gRPC API.
+"""
 
 from __future__ import annotations
 
@@ -54,9 +62,9 @@ MEANINGS = {
         "release",
     },
 }
-"""The parameters that have a meaning with these options."""
+"""The parameters that each mode accepts."""
 NEED = {"bugs": "--masters or --etcd", "chaos": "--masters", "seed": "--masters", **dict.fromkeys(OF_ETCD, "--etcd")}
-"""The parameters that have none without them."""
+"""The parameters that are accepted only in some modes, with those modes."""
 
 
 def _address(_context: click.Context, _parameter: click.Parameter, value: str) -> str:
@@ -230,7 +238,8 @@ def serve(
 
         tls = read_tls(cert_file, key_file, trusted_ca_file, client_cert_auth=client_cert_auth)
         return _serve_etcd(plan, address, port, out, bugs, tls, allow_unauthenticated, keep_values)
-    concealed_out, complete_out = (None, out) if keep_values else (out, None)
+    concealed_out = None if keep_values else out
+    complete_out = out if keep_values else None
     if plan:
         _serve_masters(plan, without, address, port, kubeconfig, concealed_out, complete_out, authorization)
         return 0
@@ -261,7 +270,7 @@ def serve(
 
 
 def _reject_unused(context: click.Context, mode: str | None) -> None:
-    """Reject options that have no meaning beside others."""
+    """Reject options that the mode would ignore, and those that need another mode."""
     for parameter in context.command.params:
         name = str(parameter.name)
         if context.get_parameter_source(name) is not ParameterSource.COMMANDLINE:
@@ -269,6 +278,7 @@ def _reject_unused(context: click.Context, mode: str | None) -> None:
         if mode and name not in MEANINGS[mode] and context.params[name] != ():
             raise click.UsageError(f"{'a command' if name == 'command' else parameter.opts[0]} has no meaning with {mode}")
         needed = NEED.get(name, "")
+        # With both --etcd and --masters the mode is --etcd, but the options of --masters apply, too.
         if needed and not (mode and mode in needed) and context.params["masters"] is None:
             raise click.UsageError(f"{parameter.opts[0]} needs {needed}")
 
@@ -313,7 +323,7 @@ def _serve_masters(
     complete_out: str | None,
     authorization: Authorization,
 ) -> None:
-    """Serve a cluster with several masters."""
+    """Serve a cluster with several control-plane nodes."""
     with _extra_needed():
         from kubeproof.conformance.serve import masters
 
@@ -340,7 +350,11 @@ def _serve_etcd(
 
     def ready(urls: Sequence[str]) -> None:
         verb = "are" if len(urls) > 1 else "is"
-        files = "" if tls is None else " --cacert FILE" if tls.trusted is None else " --cacert FILE --cert FILE --key FILE"
+        files = ""
+        if tls is not None:
+            files = " --cacert FILE"
+            if tls.trusted is not None:
+                files += " --cert FILE --key FILE"
         click.echo(f"{' '.join(urls)} {verb} ready: etcdctl --endpoints {','.join(urls)}{files} endpoint status")
 
     panic = server.serve(server.Options(address, port, out, bugs, plan, tls, allows_unauthenticated, keeps_values), ready)

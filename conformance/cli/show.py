@@ -1,4 +1,8 @@
-"""`kubeproof report`, `show` and `export`: look at Runs and results."""
+"""The commands for looking at a trace: `kubeproof report`, `show` and `export`.
+
+`report` is `check` with an HTML page and, for the logs of a control plane, the timeline of the incident. `show` prints a Run,
+kubeproof's trace file, as text, and `export` converts one for other viewers. The formatting is in report/.
+"""
 
 from __future__ import annotations
 

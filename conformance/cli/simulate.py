@@ -1,4 +1,9 @@
-"""`kubeproof simulate`: random runs of a simulated cluster, checked while they run."""
+"""`kubeproof simulate`: deterministic simulation testing of Raft, etcd or a whole cluster under random faults.
+
+It reaches sizes that are too large to explore exhaustively, and a seed reproduces each run. The systems take different options,
+so only those that the user has given are passed to the system's `simulate` function (see catalogue.py), and one that it lacks
+is an error. Several seeds run in parallel.
+"""
 
 from __future__ import annotations
 
@@ -69,9 +74,8 @@ def simulate(
         name: value for name, value in arguments.items() if context.get_parameter_source(name) is not ParameterSource.DEFAULT
     }
     if unused := [name for name in given if name not in signature(run).parameters]:
-        raise click.UsageError(
-            f"--{unused[0].removesuffix('s') if unused[0] == 'options' else unused[0]} has no meaning for {system}"
-        )
+        flag = "option" if unused[0] == "options" else unused[0]
+        raise click.UsageError(f"--{flag} has no meaning for {system}")
     for name in {"faults", "workload"} & given.keys():
         given[name] = [each for each in given[name].split(",") if each]
     if "bug" in given:
@@ -90,12 +94,14 @@ def simulate(
     first = arguments["seed"]
     subjects = {f"{system} seed {seed}": seed for seed in range(first, first + seeds)}
 
-    def judge(subject: str, limits: Limits) -> Result:
+    def simulate_seed(subject: str, limits: Limits) -> Result:
         result: Result = simulation_of(system).simulate(system, limits=limits, **given | {"seed": subjects[subject]})
         return result
 
-    def lines(result: Result) -> list[str]:
-        has_missed_bug = "bug" in given and seeds == 1 and result.verdict is Verdict.HOLDS
-        return [*lines_for_people(result), *([MISSED] if has_missed_bug else [])]
+    def format_simulation(result: Result) -> list[str]:
+        lines = lines_for_people(result)
+        if "bug" in given and seeds == 1 and result.verdict is Verdict.HOLDS:
+            lines.append(MISSED)
+        return lines
 
-    return report.judge("simulation", [*subjects], judge, lines, executor)
+    return report.judge("simulation", [*subjects], simulate_seed, format_simulation, executor)

@@ -1,4 +1,7 @@
-"""Texts in columns."""
+"""Prints plain-text tables, such as those of `kubeproof doctor` and `explore --list`.
+
+On a terminal, the widest columns are wrapped until the table fits. In a pipe each row stays one line, so that grep works.
+"""
 
 from __future__ import annotations
 
