@@ -1,4 +1,9 @@
-"""Nodes that fail, get taints, join and leave."""
+"""Scripts that test how controllers react to nodes that fail, get taints, join and leave.
+
+They run the node lifecycle, taint eviction, pod garbage collection and node IPAM controllers. Each function in SCRIPTS builds
+one test case (../script.py) for the rules of rules/nodes.py. `as_released` marks a rule that Kubernetes itself does not keep in
+that script, for example because it evicts on a stale cache.
+"""
 
 from __future__ import annotations
 
@@ -41,6 +46,8 @@ STRANDED = nodes.only_stranded_pods_are_collected, nodes.deleted_nodes_may_retur
 
 
 def _connection(names: str, *, is_cut_off: bool) -> Change:
+    """Return the change that cuts off or reconnects kubelets. Each letter of `names` is a node."""
+
     def apply(history: History) -> None:
         for name in names:
             history.machines[name].is_cut_off = is_cut_off
@@ -49,7 +56,7 @@ def _connection(names: str, *, is_cut_off: bool) -> Change:
 
 
 def silent_nodes() -> Script:
-    """Two of three nodes fall silent, and then the last one, too. Then they come back."""
+    """Two of three nodes become unreachable, and then the last one, too. Then they come back."""
     actions = [
         *(_connection("ab", is_cut_off=True), Wait(30), Converge(50)),
         *(_connection("c", is_cut_off=True), Wait(70), _connection("abc", is_cut_off=False), Converge(20)),
@@ -61,7 +68,7 @@ def silent_nodes() -> Script:
 
 
 def late_heartbeats() -> Script:
-    """The kubelets of two nodes renew their Leases, while the node controller observes that late. Then both fall silent."""
+    """The kubelets of two nodes renew their Leases, while the node controller's watch lags. Then both become unreachable."""
     actions = (
         Wait(55),
         Wait(5),
@@ -79,12 +86,13 @@ def late_heartbeats() -> Script:
 
 def zones() -> Script:
     """Most nodes of a small and a large zone fail, two of a third one, and all of a fourth. One recovers, and one is new."""
+    # For each zone, the number of its nodes and of those that fail.
     sizes = {"small": (4, 3), "large": (5, 3), "usual": (3, 2), "lost": (3, 3)}
     setup = [node(f"{zone}-{number}", {ZONE: zone}) for zone, (size, _) in sizes.items() for number in range(size)]
     failures = [report_node(f"{zone}-{number}", "False") for zone, (_, down) in sizes.items() for number in range(down)]
-    own = taint("usual-0", "NoSchedule", "x")
+    user_taint = taint("usual-0", "NoSchedule", "x")
     actions = [
-        *(together(create(NODES, "new"), *failures), Wait(6), racing(own)),
+        *(together(create(NODES, "new"), *failures), Wait(6), racing(user_taint)),
         *(report_node("usual-1", "True"), report_node("lost-0", "Unknown")),
         *(Wait(105), report_node("usual-0", "True"), Wait(6)),
     ]
@@ -107,7 +115,9 @@ def taints() -> Script:
     twice = taint("c", "NoExecute", *both)
     setup = [ACCOUNT, node("a"), node("b"), pod("elsewhere", nodeName="b"), tolerant("other", value="2"), tolerant("lasting")]
     setup += [tolerant("patient", tolerationSeconds=20), tolerant("any", operator="Exists", value=None)]
-    limited = [{"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": s} for key, s in both.items()]
+    limited = [
+        {"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": seconds} for key, seconds in both.items()
+    ]
     setup += [node("c"), pod("torn", nodeName="c", tolerations=limited)]
     actions = [
         together(tainted("a", "NoExecute"), tainted("b", "NoSchedule"), twice),
@@ -152,11 +162,9 @@ def stranded_pods() -> Script:
 def ended_pods() -> Script:
     """More pods end than the garbage collector keeps, beside an older one that runs."""
     setup = [ACCOUNT, node("a"), *(action for name in "zcbad" for action in (pod(name, nodeName="a"), Wait(1)))]
-    actions = [
-        action
-        for names in ("ab", "cd")
-        for action in (together(*(report(name, "False", "Succeeded") for name in names)), Wait(21))
-    ]
+    actions: list[Action] = []
+    for names in ("ab", "cd"):
+        actions += [together(*(report(name, "False", "Succeeded") for name in names)), Wait(21)]
     collector = pod_garbage_collector(OPTIONS._replace(terminated_pod_gc_threshold=nodes.ENDED_MAX))
     return Script([nodes.ended_pods_are_kept], setup, actions, [collector])
 
@@ -175,13 +183,13 @@ def condition_walk() -> Script:
     types = "Ready", "DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"
     reports = [[{"type": type_, "status": status}] for type_ in types for status in ("True", "Unknown", "False")]
     cordons = one_of(*[patch(NODES, "a", spec={"unschedulable": value}) for value in (True, False)])
-    own = one_of(*[taint("a", "NoSchedule", f"example.com/{key}") for key in "xy"])
+    user_taints = one_of(*[taint("a", "NoSchedule", f"example.com/{key}") for key in "xy"])
     actions: list[Action] = [
-        action for some in reports for action in (patch(NODES, "a", status={"conditions": some}), Converge())
+        action for conditions in reports for action in (patch(NODES, "a", status={"conditions": conditions}), Converge())
     ]
     actions += walk(
         10,
-        (cordons, own, one_of(*[patch(NODES, "a", status={"conditions": some}) for some in reports])),
+        (cordons, user_taints, one_of(*[patch(NODES, "a", status={"conditions": conditions}) for conditions in reports])),
         (None, Delay(["nodes"])),
     )
     return Script([*CONDUCT, nodes.taints_follow_conditions], [node("a")], actions, [NODE_CONDITIONS])
@@ -215,7 +223,7 @@ def unseen_nodes() -> Script:
 
 
 def reporting_nodes() -> Script:
-    """Nodes report without Leases. Two fail, of which one recovers while it waits for its taint, and one falls silent."""
+    """Nodes report without Leases. Two fail, of which one recovers while it waits for its taint, and one stops reporting."""
 
     def beat(**ready: str) -> Decide:
         def reports(history: History) -> Send:

@@ -1,4 +1,9 @@
-"""Owners, namespaces and service accounts that are deleted, with what depends on them."""
+"""Scripts that test cascading deletion: the garbage collector, the namespace controller and the token controller.
+
+Owners are deleted with each propagation policy, replaced by an object of the same name, or held by finalizers, while watches
+lag and requests fail. Secrets and ConfigMaps serve as plain owners and dependents. Each function in SCRIPTS builds one test
+case (../script.py) for the rules of rules/ownership.py.
+"""
 
 from __future__ import annotations
 
@@ -225,7 +230,10 @@ def collector_walk() -> Script:
 
     def references(history: History, random: Random) -> Object:
         chosen = random.sample(present(history), min(len(present(history)), random.choice((0, 1, 1, 1, 2, 2))))
-        found = [{"apiVersion": it["apiVersion"], "kind": it["kind"], "name": name_of(it), "uid": uid(it)} for it in chosen]
+        found = [
+            {"apiVersion": target["apiVersion"], "kind": target["kind"], "name": name_of(target), "uid": uid(target)}
+            for target in chosen
+        ]
         return {"ownerReferences": [one | {"blockOwnerDeletion": random.random() < 0.7} for one in found]}
 
     def created(history: History, random: Random) -> Send:
@@ -240,15 +248,15 @@ def collector_walk() -> Script:
             return together()
         value = random.choice(present(history))
         resource = resources[value["kind"]]
-        its_name = name_of(value)
+        object_name = name_of(value)
         deletions = [
-            delete(resource, its_name, propagationPolicy=policy)
+            delete(resource, object_name, propagationPolicy=policy)
             for policy in ("Background", "Foreground", "Foreground", "Orphan")
         ]
         if "deletionTimestamp" in value["metadata"]:
             left = [one for one in value["metadata"]["finalizers"] if one not in HOLD["finalizers"]]
-            return patch(resource, its_name, metadata={"finalizers": left})
-        return random.choice([*deletions, *[patch(resource, its_name, metadata=references(history, random))] * 2])
+            return patch(resource, object_name, metadata={"finalizers": left})
+        return random.choice([*deletions, *[patch(resource, object_name, metadata=references(history, random))] * 2])
 
     faults = (
         None,

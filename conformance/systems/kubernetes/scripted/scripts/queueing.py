@@ -1,4 +1,9 @@
-"""Pending pods, each of which a single change makes schedulable. The scheduler has the queueing hints of the release."""
+"""Scripts that test the scheduler's queueing hints: an unschedulable pod must be retried when the obstacle is removed.
+
+Each group of actions creates a pod that one filter rejects, and then makes the single change that lets it fit. If the scheduler
+misses that event, the pod stays pending, which the rules `pods_that_fit_are_bound` and `resync_changes_nothing` detect. The
+scheduler has the hints of the release. Each function in SCRIPTS builds one test case (../script.py).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Evictions under disruption budgets, and Services, while pods become ready and fail."""
+"""Scripts that test PodDisruptionBudgets and the endpoints of Services, while pods become ready, fail and are evicted.
+
+They run the disruption controller or the controllers of Endpoints and EndpointSlices. No kubelet runs: the script reports the
+readiness of pods itself. Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/readiness.py.
+"""
 
 from __future__ import annotations
 
@@ -57,6 +61,7 @@ OF_ENDPOINTS = ENDPOINTS_OF_SERVICES, endpoint_slices(OPTIONS._replace(max_endpo
 
 
 def _running(names: str, metadata: Object | None = None) -> list[Send]:
+    """Return the actions that create a ready pod for each letter of `names`."""
     return [action for name in names for action in (pod(name, WEB, metadata, nodeName="a"), report(name))]
 
 
@@ -71,7 +76,7 @@ def _owned(resource: Resource, kind: str, name: str = "web") -> Object:
 
 
 def budget() -> Script:
-    """Four pods, of which two must stay, are evicted by two users at once, while one fails and recovers."""
+    """Four pods, of which two must stay, are evicted by two users concurrently, while one fails and recovers."""
     keep = create(POD_DISRUPTION_BUDGETS, "web", spec={"selector": {"matchLabels": WEB}, "minAvailable": 2})
     setup = ACCOUNT, *_running("pqrs"), pod("other", nodeName="a"), report("other"), keep
     actions = report("s", "False"), evict("p"), racing(evict("q")), report("s"), together(*map(evict, "rsq")), Converge(1)

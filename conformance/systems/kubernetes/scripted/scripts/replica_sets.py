@@ -1,4 +1,9 @@
-"""ReplicaSets that are scaled, lose pods and adopt others."""
+"""Scripts that test the ReplicaSet and ReplicationController controllers: scaling, lost pods, and the adoption of orphans.
+
+Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/replicas.py. The explorer adds crashes,
+errors and stale caches, under which a controller must still create and delete exactly the right number of pods. `replica_set`
+is a good first script to read.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Requests that the documentation of Kubernetes forbids, for the steps of admission that no recording reaches."""
+"""Scripts of requests that admission or authorization must reject: LimitRanges, quotas, RBAC escalation and policies.
+
+Most of the reference API server is tested against recordings of the real one. These scripts cover the steps of admission that
+no recording reaches, with requests that Kubernetes' documentation forbids. Each function in SCRIPTS builds one test case
+(../script.py) for the rule `forbidden_requests_fail`. guards.py has more of this kind.
+"""
 
 from __future__ import annotations
 
@@ -171,8 +176,8 @@ def privileges() -> Script:
     def role(name: str, *verbs: str, **fields: Any) -> Send:
         return create(CLUSTER_ROLES, name, rules=[{"apiGroups": [RBAC], "resources": ["*"], "verbs": verbs}], **fields)
 
-    def binding(name: str, its_role: str) -> Send:
-        reference = {"apiGroup": RBAC, "kind": "ClusterRole", "name": its_role}
+    def binding(name: str, role_name: str) -> Send:
+        reference = {"apiGroup": RBAC, "kind": "ClusterRole", "name": role_name}
         return create(BINDINGS, name, roleRef=reference, subjects=[{"apiGroup": RBAC, "kind": "User", "name": "dev"}])
 
     def token(account: str, **fields: Any) -> Send:

@@ -1,4 +1,9 @@
-"""Pods for which each filter of the scheduler matters. Some of them fit nowhere, so that any binding of them is wrong."""
+"""Scripts that test each filter of the scheduler, and preemption: resources, taints, ports, affinity, spread and volumes.
+
+Each sets up a few nodes, and creates pods for which one filter decides. Some of the pods fit nowhere, so that a broken filter
+shows as a wrong binding whichever node wins the scoring. Each function in SCRIPTS builds one test case (../script.py) for the
+rules of rules/placement.py.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +63,7 @@ REPELS_WEB = {"podAntiAffinity": {REQUIRED: [{"topologyKey": HOSTNAME, "labelSel
 
 
 def _for_each_binding(rule: Rule) -> Rule:
-    """Return a filter that any binding tests. It may matter only for a pod that a correct scheduler never binds."""
+    """Return a filter's rule that counts as tested by any binding. It may apply only to a pod that is rightly never bound."""
     return rule._replace(holds=lambda write, history: True if (found := rule.holds(write, history)) is None else found)
 
 
@@ -310,7 +315,7 @@ def preemption() -> Script:
 
 
 def profiles() -> Script:
-    """A configuration of its own makes the scheduler pack pods tightly. They must fit all the same."""
+    """A custom configuration makes the scheduler pack pods tightly. They must still fit."""
     shape = {"shape": [{"utilization": 0, "score": 0}, {"utilization": 100, "score": 10}]}
     arguments = {
         "NodeResourcesFit": {"scoringStrategy": {"type": "RequestedToCapacityRatio", "requestedToCapacityRatio": shape}},

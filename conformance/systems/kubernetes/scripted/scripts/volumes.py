@@ -1,4 +1,9 @@
-"""Claims that compete for volumes, and are deleted while they are in use."""
+"""Scripts that test the PersistentVolume binder and the protection of volumes and claims.
+
+Claims compete for one volume, are deleted while pods use them, or are replaced by a claim of the same name while the binder's
+cache is stale. No claim may get another's data, and no data in use may be deleted. Each function in SCRIPTS builds one test
+case (../script.py) for the rules of rules/volumes.py.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,10 @@
-"""Actions after which a single watch or a single requeue must start a pass. The rule about resyncs notices if it does not.
+"""Scripts that test the event handlers and requeues of controllers, so that a lost wake-up is found.
 
-A controller's own writes wake it, too, and so hide a lost event. Therefore each action here is a user's, and comes alone.
+After each action here, only one watch or one requeue can trigger the next reconcile. If that is missing, the rule
+`resync_changes_nothing` (rules/resyncs.py) finds the undone work. It is added to all scripts with controllers, so these list no
+rules. A controller's own writes wake it too, and would hide a lost event. Therefore each action is a user's, and comes alone.
+
+Each function in SCRIPTS builds one test case (../script.py).
 """
 
 from __future__ import annotations
@@ -66,7 +70,7 @@ ONCE = {"template": template(restartPolicy="Never") | {"metadata": {}}}
 
 def _select(*names: str) -> list[Controller]:
     """Return the released controllers with these names in `--controllers`."""
-    return [found for found in all_controllers(OPTIONS) if (found.flag_name or found.name) in names]
+    return [controller for controller in all_controllers(OPTIONS) if (controller.flag_name or controller.name) in names]
 
 
 def _latest(resource: Resource) -> Name:

@@ -1,4 +1,10 @@
-"""Workloads whose users, pods and nodes do things in a seeded order. The script plays the kubelets."""
+"""Scripts that test the workload controllers with long seeded random walks (../walks.py).
+
+Users change templates, sizes and strategies in the middle of rollouts, while pods fail and nodes get taints. That reaches
+combinations that the short scripts lack. The script itself plays kubelets, scheduler and garbage collector. A move that is
+listed several times is drawn more often. Each function in SCRIPTS builds one test case for the rules of rules/replicas.py or
+rules/identities.py.
+"""
 
 from __future__ import annotations
 
@@ -98,7 +104,7 @@ def informer_walk() -> Script:
     """The pods of a ReplicaSet come, go, return under their names and change their owners, while watches lag and break."""
     named = [pod(f"own-{number}", WEB, {"ownerReferences": [FOREIGN_OWNER]}, nodeName="b") for number in range(2)]
     replaced = [together(delete(PODS, f"own-{number}", gracePeriodSeconds=0), new) for number, new in enumerate(named)]
-    released = some_pod(lambda found, *_: patch(PODS, name(found), metadata={"labels": {"app": "db"}}))
+    released = some_pod(lambda chosen, *_: patch(PODS, name(chosen), metadata={"labels": {"app": "db"}}))
     moves = (
         *POD_MOVES,
         kubelets_catch_up,
@@ -126,7 +132,10 @@ def _deployment(rules: Sequence[Rule], rounds: int, moves: Sequence[Move], **spe
 def rolling_walk() -> Script:
     """A Deployment gets new templates, limits and sizes before its rollouts are complete, while pods come and go."""
     pairs = (1, 0), (0, 1), ("30%", "30%"), (2, 2), (0, "10%")
-    limits = _specs(DEPLOYMENTS, *[{"strategy": {"rollingUpdate": {"maxSurge": a, "maxUnavailable": b}}} for a, b in pairs])
+    limits = _specs(
+        DEPLOYMENTS,
+        *[{"strategy": {"rollingUpdate": {"maxSurge": surge, "maxUnavailable": unavailable}}} for surge, unavailable in pairs],
+    )
     others = _specs(
         DEPLOYMENTS, {"replicas": 4}, {"replicas": 5}, {"replicas": 6}, {"minReadySeconds": 2}, {"minReadySeconds": 0}
     )
@@ -195,8 +204,8 @@ def parallel_walk() -> Script:
 
 def _daemons_are_bound(history: History) -> Send:
     """Bind each pod of a DaemonSet to the node that it requires, as the scheduler does."""
-    pending = [found for found in pods_of_walk(history) if not node_of(found) and not is_deleted(found)]
-    return together(*[bind(name(found), identities.target(found)) for found in pending])
+    pending = [daemon for daemon in pods_of_walk(history) if not node_of(daemon) and not is_deleted(daemon)]
+    return together(*[bind(name(daemon), identities.target(daemon)) for daemon in pending])
 
 
 def _daemons(rounds: int, ready_s: int, last: Send, **limits: int | str) -> Script:
@@ -216,7 +225,9 @@ def _daemons(rounds: int, ready_s: int, last: Send, **limits: int | str) -> Scri
         *(*RULES, identities.one_daemon_per_node, identities.daemons_stay_available, identities.used_revisions_stay),
         *(identities.new_daemons_stay, identities.suited_nodes_have_daemons),
     )
-    return Script(rules, [*SETUP, *[node(its, agents) for its in "abcd"], node("plain"), created], actions, [DAEMON_SET])
+    return Script(
+        rules, [*SETUP, *[node(node_name, agents) for node_name in "abcd"], node("plain"), created], actions, [DAEMON_SET]
+    )
 
 
 def daemon_walk() -> Script:
