@@ -1,4 +1,10 @@
-"""The excerpts for the specifications of budgets, owners, volumes and nodes."""
+"""Connects real writes to the specifications of disruption budgets, garbage collection, volume binding and scheduling.
+
+`kubeproof conform` checks each write of a controller against its formal specification (checking.py). A specification describes
+only a small part of a cluster, such as one budget with its pods. So each `_select_` function cuts that part, an `Excerpt`, out
+of the cluster, or returns None if the specification does not cover the write. The table at the end pairs them with refinement
+mappings and controllers. workloads.py does the same for workloads.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +41,10 @@ ANY_KIND = "objects"
 
 
 def _select_budget(objects: Objects, write: Write) -> Excerpt | None:
-    """The controller counts all pods anew for each status, so each must justify all that it allows, not only an increase."""
+    """Select a budget and its pods, for a write of its status.
+
+    The controller recounts all pods each time, so a status must justify all disruptions that it allows, not only an increase.
+    """
     if write.kind != BUDGETS or write.new is None:
         return None
     needed = at(write.new, "spec", "minAvailable")
@@ -74,6 +83,7 @@ def _select_family(objects: Objects, write: Write) -> Excerpt | None:
 
 
 def _select_volumes(objects: Objects, write: Write) -> Excerpt | None:
+    """Select all volumes and claims, for an update of one of them."""
     if write.kind not in (VOLUMES, CLAIMS) or write.old is None or write.new is None:
         return None
     volumes = objects.all(VOLUMES)
@@ -98,6 +108,7 @@ def _names_another(claim: Object, volume: Object) -> bool:
 
 
 def _select_placement(objects: Objects, write: Write) -> Excerpt | None:
+    """Select all bound pods, for a binding."""
     if write.change != BINDS:
         return None
     pods = [pod for pod in objects.all("pods") if node_of(pod) and not has_ended(pod)]
@@ -105,6 +116,7 @@ def _select_placement(objects: Objects, write: Write) -> Excerpt | None:
 
 
 def _select_node(objects: Objects, write: Write) -> Excerpt | None:
+    """Select the pods of the target node, for a binding."""
     if write.change != BINDS:
         return None
     pods = [pod for pod in objects.on_node("pods", node_of(write.new)) if not has_ended(pod)]

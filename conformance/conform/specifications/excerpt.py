@@ -1,4 +1,9 @@
-"""The part of a cluster that one specification is about: one workload, one budget, one node."""
+"""The types that connect a real controller's write to a formal specification, for `kubeproof conform`.
+
+A specification models one workload, one budget or one node, while a test's cluster has many. An `Excerpt` is the slice that
+matters for one write. Refinement mappings consume writes and not states, so its objects are given as a synthetic history that
+creates them. An `Oracle` pairs a mapping with the function that selects its excerpts; workloads.py and cluster.py list them.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +41,7 @@ class Oracle(NamedTuple):
 
     @property
     def name(self) -> str:
-        """That of its specification."""
+        """The name of its specification."""
         return self.abstraction.specification.name
 
 
@@ -46,6 +51,6 @@ def create_all(kind: str, values: Iterable[Object]) -> list[Write]:
 
 
 def create_removed(kind: str, uid: str) -> list[Write]:
-    """Return the writes of an object that has come and gone, and of which only a reference is left."""
+    """Return writes that create and delete an object of which only a reference is left."""
     value = {"metadata": {"name": uid, "uid": uid}, "spec": {}}
     return [Write("", kind, None, value), Write("", kind, value, None)]

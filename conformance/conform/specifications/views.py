@@ -1,4 +1,9 @@
-"""The states of the cluster on which a write may rest: the present one, and the earlier ones that informers may still have."""
+"""Reconstructs the cluster states that a controller may have observed when it made a write.
+
+Controllers act on informer caches, so a write that looks wrong in the current state can be right in a slightly older one. For
+checking.py, `Views` provides the stored objects before each write of a test, and the stale alternatives. It gets those by
+undoing earlier writes, back to the last one that the controller has certainly observed.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +65,10 @@ def _get_kind(key: Key) -> str:
 
 
 def _reports_earlier_spec(write: Write) -> bool:
-    """After a conflict the ReplicaSet controller reads the object, and writes the status that it has computed from its cache."""
+    """Whether a write is a status for an outdated spec.
+
+    After a conflict, the ReplicaSet controller reads the object again, but writes the status that it computed from its cache.
+    """
     observed = at(write.new, "status", "observedGeneration")
     is_status = write.old is not None and at(write.old, "spec") == at(write.new, "spec")
     return is_status and observed is not None and observed != at(write.new, "metadata", "generation")

@@ -1,4 +1,10 @@
-"""The excerpts for the specifications of workloads. Each has one workload, so a plan may have any number of them."""
+"""Connects real writes to the specifications of ReplicaSets, Deployments, StatefulSets and Jobs.
+
+`kubeproof conform` checks each write of a controller against its formal specification (checking.py). A specification describes
+a single workload, while a plan may have many. So each `_select_` function cuts the affected workload and its pods, an
+`Excerpt`, out of the cluster, or returns None if the specification does not cover the write. The table at the end pairs them
+with refinement mappings and controllers.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +50,10 @@ def _set_phase(pod: Object, phase: str) -> Object:
 
 
 def _select_replica_set(objects: Objects, write: Write) -> Excerpt | None:
-    """Only active pods count, so the start of a deletion is a removal. Any number of orphans may be adopted."""
+    """Select a ReplicaSet and its active pods, for the creation or deletion of a pod.
+
+    Only active pods count, so the start of a deletion is a removal. Any number of orphans may be adopted.
+    """
     replica_set = _find_workload(objects, "replicasets", write.value)
     if write.kind != "pods" or replica_set is None:
         return None
@@ -69,12 +78,15 @@ def _select_sizes(objects: Objects, write: Write) -> Excerpt | None:
 
 
 def _select_surge(objects: Objects, write: Write) -> Excerpt | None:
-    """A reduction is always allowed. After the limit was lowered, the places that it gives up do not exist any more."""
+    """Select the sizes only for a scale-up. A scale-down is always allowed, even of slots that a lowered limit has removed."""
     return _select_sizes(objects, write) if size(write.new) > size(write.old) else None
 
 
 def _select_availability(objects: Objects, write: Write) -> Excerpt | None:
-    """A change of `replicas` is spread over the ReplicaSets by their sizes, whichever pods are available (sync.go, scale)."""
+    """Select the sizes and the healthy pods, for a scale-down in a rolling update.
+
+    A change of `replicas` is exempt: it is spread over the ReplicaSets by size, whichever pods are available (sync.go, scale).
+    """
     sizes = _select_sizes(objects, write)
     if sizes is None or size(write.new) > size(write.old) or _is_scaling(write):
         return None
@@ -87,7 +99,9 @@ def _select_availability(objects: Objects, write: Write) -> Excerpt | None:
 
 
 def _select_recreation(objects: Objects, write: Write) -> Excerpt | None:
-    """Only the strategy Recreate waits for the pods of reduced ReplicaSets, as models/rolling_update.py does."""
+    """Select the sizes and pods for a scale-up under Recreate, which alone waits for old pods as models/rolling_update.py
+    does.
+    """
     sizes = _select_surge(objects, write)
     if sizes is None or _is_scaling(write):
         return None
@@ -105,7 +119,7 @@ def _is_scaling(write: Write) -> bool:
 
 
 def _get_strategy(deployment: Object) -> str:
-    """A paused Deployment only scales, whatever its strategy is."""
+    """Return a Deployment's strategy, or "" if it is paused, since it then only scales."""
     return "" if deployment["spec"].get("paused") else deployment["spec"]["strategy"]["type"]
 
 
@@ -118,7 +132,7 @@ def _list_pods(objects: Objects, deployment: Object) -> list[Object]:
 
 
 def _select_stateful_pod(objects: Objects, write: Write) -> Excerpt | None:
-    """Other pods do not matter: the API server has accepted the name."""
+    """Select a StatefulSet and the created or deleted pod. Other pods do not matter: the API server has accepted the name."""
     stateful_set = _find_workload(objects, "statefulsets", write.value)
     if write.kind != "pods" or stateful_set is None or not (write.creates or write.deletes):
         return None
@@ -135,7 +149,7 @@ def _select_stateful_pod(objects: Objects, write: Write) -> Excerpt | None:
 
 
 def _select_job(objects: Objects, write: Write) -> Excerpt | None:
-    """A pod that has ended and lost its finalizer is left to the Job's counts, unless the Job lists it."""
+    """Select a Job and its pods. One that has ended and lost its finalizer is only in the counts, unless the Job lists it."""
     job = write.old if write.kind == "jobs" else _find_workload(objects, "jobs", write.value)
     if write.kind not in ("jobs", "pods") or job is None or is_deleted(job):
         return None
@@ -163,7 +177,7 @@ def _list_successes(job: Object) -> list[str]:
 
 
 def _fail_if_deleted(pod: Object, listed: set[str]) -> Object:
-    """A deleted pod may succeed while it terminates. That counts only if the controller has not taken it as failed before."""
+    """Treat a deleted pod as failed, unless the Job lists it as a success: it may succeed while it terminates."""
     return _set_phase(pod, "Failed") if is_deleted(pod) and uid(pod) not in listed else pod
 
 

@@ -1,4 +1,9 @@
-"""Checks of compaction. They discard the history of all keys of the store, so they run only on request."""
+"""The checks of compaction in `kubeproof conform store`, which tests etcd or a replacement for use with Kubernetes.
+
+kube-apiserver regularly discards old revisions. A read or watch of a compacted revision must then fail with etcd's error, so
+that clients list again, and must never return incomplete data. These checks discard the history of all keys in the store, so
+they run only with `--compact`. needs.py lists them.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +50,7 @@ def check_compaction_key(probe: Probe) -> None:
 
 
 def _check_real_key(probe: Probe) -> None:
-    """kine has versions only for the API servers' own key. No key has version -1, so this transaction writes nothing."""
+    """Try the transaction on the API servers' own key, the only one with versions in kine. Version -1 makes it write nothing."""
     response = probe.call(_make_claim(COMPACTION_KEY, -1, b"0"))
     expect("success of the transaction that expects version -1 of compact_rev_key", False, response.succeeded)
     decode_conflict(probe, response)

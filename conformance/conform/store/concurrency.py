@@ -1,4 +1,9 @@
-"""Checks of concurrent clients."""
+"""The checks of concurrent clients in `kubeproof conform store`, which tests etcd or a replacement for use with Kubernetes.
+
+Leader election and optimistic concurrency rest on two guarantees of the store. Of racing compare-and-swap writes, exactly one
+wins. And all operations are linearizable, which is checked by recording a random concurrent history and passing it to the
+history checker of `kubeproof check`. needs.py lists the checks.
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,7 @@ from kubeproof.impl.store.requests import TxnResponse
 
 RACES = 15
 REQUESTS = 150
-"""Of each client."""
+"""The number of requests of each client."""
 
 
 def check_one_winner(probe: Probe) -> None:
@@ -103,9 +108,9 @@ def _record(probe: Probe) -> list[Event]:
 
 
 def _has_unused_header(line: JSON) -> bool:
-    """The checker orders operations by the revisions in their headers, but Kubernetes does not rely on these ones.
+    """Whether an exchange is a failed transaction or a read of a past revision, whose header Kubernetes does not rely on.
 
-    They are those of failed transactions and of reads at a past revision, which change nothing and have checks of their own.
+    The checker would order operations by the revision in that header. Both kinds change nothing, and have checks of their own.
     """
     return not line["resp"].get("succeeded") if line["op"] == "Txn" else "revision" in line["req"]
 

@@ -1,4 +1,9 @@
-"""Checks of the events of watches."""
+"""The checks of watch events in `kubeproof conform store`, which tests etcd or a replacement for use with Kubernetes.
+
+The API server's watch cache, and through it every informer, is built from these events, so a single lost one leaves a cache
+wrong permanently. Each check makes some writes and requires that watches deliver exactly those, in order: live, from a past
+revision, on a shared stream, and under load. needs.py lists the checks.
+"""
 
 from __future__ import annotations
 

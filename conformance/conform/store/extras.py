@@ -1,4 +1,8 @@
-"""Checks of what etcd does and Kubernetes does not use. Other clients of the store, such as etcdctl, may need it."""
+"""The optional checks of `kubeproof conform store`: features of etcd that Kubernetes does not use.
+
+A replacement such as kine may lack them and still pass. The result only lists the differences, because other clients of the
+store, such as etcdctl, may need these features. See `EXTRAS` in needs.py.
+"""
 
 from __future__ import annotations
 

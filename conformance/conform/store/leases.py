@@ -1,4 +1,9 @@
-"""Checks of leases. Kubernetes only grants them: it neither renews nor revokes any (storage/etcd3/lease_manager.go)."""
+"""The checks of etcd leases (TTLs of keys) in `kubeproof conform store`, which tests a store for use with Kubernetes.
+
+Kubernetes uses them to expire Events and the addresses of dead API servers. It only grants leases, and neither renews nor
+revokes any (storage/etcd3/lease_manager.go). So the checks require just that keys expire on time, with watch events, and that
+rewriting a key detaches it from its old lease. needs.py lists them.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
-"""What Kubernetes needs of its store: a row for each need, with what breaks without it.
+"""The checklist of `kubeproof conform store`: everything that Kubernetes needs of etcd or a replacement.
 
-Sources are below pkg/storage of k8s.io/apiserver v0.36, unless they name another module.
+Each `Need` has its id, the function that checks it, what breaks in Kubernetes without it, and the Kubernetes code that relies
+on it. result.py runs them in this order. Sources are below pkg/storage of k8s.io/apiserver v0.36, unless they name another
+module.
 """
 
 from __future__ import annotations

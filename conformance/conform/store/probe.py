@@ -1,7 +1,11 @@
-"""Sends the requests of kube-apiserver under a prefix, and remembers the acknowledged writes.
+"""The test fixture of `kubeproof conform store`: a client that acts like kube-apiserver, and a model of what it has written.
 
-The requests have the form of etcd's client/v3/kubernetes/client.go, since stores such as kine accept no other. Of a response,
-only the fields that Kubernetes reads are kept.
+Each check gets a `Probe` with its own key prefix. The probe remembers every acknowledged write, so it can compute what a read
+or a watch must return, and can delete its keys afterwards. A check reports its outcome by the exceptions and `expect` helpers
+here.
+
+The requests have exactly the form of etcd's client/v3/kubernetes/client.go, since stores such as kine accept no other. Of a
+response, only the fields that Kubernetes reads are kept.
 """
 
 from __future__ import annotations
@@ -153,7 +157,7 @@ class Probe:
     def compute_state(self, name: str = COLLECTION, revision: int = 0) -> list[Entry]:
         """Return what the acknowledged writes leave in a collection or a key at a revision; 0 is the latest."""
         last = {change.name: change for change in self.list_changes(name) if not revision or change.revision <= revision}
-        return sorted(Entry(each.name, each.value, each.revision) for each in last.values() if each.type != DELETED)
+        return sorted(Entry(change.name, change.value, change.revision) for change in last.values() if change.type != DELETED)
 
     def expect_state(self, when: str, name: str = COLLECTION, revision: int = 0) -> None:
         """Read a collection or a key, and compare it with the acknowledged writes."""

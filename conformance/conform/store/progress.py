@@ -1,4 +1,9 @@
-"""Checks of progress notifications, from which the watch cache learns that it is up to date."""
+"""The checks of watch progress notifications in `kubeproof conform store`, which tests a store for use with Kubernetes.
+
+Such a notification says "you have all events up to revision N". kube-apiserver relies on it to serve consistent lists from its
+watch cache. If it is slow, those lists stall; if it overtakes an event, they are stale. Kubernetes requests progress only from
+certain versions of etcd, so for other versions those checks are ignored. needs.py lists them.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ from kubeproof.impl.etcd.requests import StatusRequest
 BLOCK_S = 3.0
 """The time for which a read waits for the watch cache (storage/cacher/watch_cache.go: blockTimeout)."""
 WRITES = 40
-"""Of each client."""
+"""The number of writes of each client."""
 
 
 def is_progress_requested(version: str) -> bool:

@@ -1,4 +1,9 @@
-"""Checks of gets and lists."""
+"""The checks of gets and lists in `kubeproof conform store`, which tests etcd or a replacement for use with Kubernetes.
+
+Each check writes a few keys and compares reads with what those writes must leave (probe.py). They aim at what a store on top of
+SQL can get wrong: the bounds of a prefix, the byte order of unusual names, pagination at one revision, counts, and reads at
+past or future revisions. needs.py lists the checks.
+"""
 
 from __future__ import annotations
 

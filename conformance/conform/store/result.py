@@ -1,4 +1,9 @@
-"""Checks each need on a running store, and combines the rows into one result."""
+"""The entry point of `kubeproof conform store`: runs each check of needs.py against a live store, and builds the result.
+
+Every check works under its own key prefix, below a random one, and its keys are deleted at the end. Each need becomes a row
+with its own verdict. A timeout or an unavailable store gives `unknown`, not `violated`, and a difference from etcd that cannot
+harm Kubernetes gives `ignored`.
+"""
 
 from __future__ import annotations
 

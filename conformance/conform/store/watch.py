@@ -1,4 +1,9 @@
-"""Watches as kube-apiserver creates and reads them (storage/etcd3/watcher.go and event.go)."""
+"""The watch client that the checks of `kubeproof conform store` use.
+
+It creates and reads etcd watches as kube-apiserver does (storage/etcd3/watcher.go and event.go). `WatchStream` multiplexes
+several watches on one gRPC stream. A `Watch` collects its events and progress notifications, and can assert that the events
+equal the probe's acknowledged writes, and that no notification has overtaken one.
+"""
 
 from __future__ import annotations
 
