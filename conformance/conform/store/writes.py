@@ -1,4 +1,9 @@
-"""Checks of the transactions with which Kubernetes creates, updates and deletes objects."""
+"""The checks of writes in `kubeproof conform store`, which tests etcd or a replacement for use with Kubernetes.
+
+kube-apiserver creates, updates and deletes every object by a compare-and-swap transaction on its key's revision, which becomes
+the resourceVersion. These checks require that such a write succeeds exactly if the revision is current, that a conflict returns
+the current object, that revisions grow, and that binary and large values survive. needs.py lists them.
+"""
 
 from __future__ import annotations
 
