@@ -1,6 +1,8 @@
-"""Recorders that users copy into their own programs, so that a Raft library writes a trace for `kubeproof check`.
+"""Source files that users copy into their own programs, so that their Raft library writes a trace for `kubeproof check`.
 
-Each folder holds the recorder of one library, and the program that runs it under faults (benchmarks/fault_runs.py).
+A recorder wraps the library's storage and state machine, and prints each state change in the format `raft-facts`. `RECORDERS`
+tells `kubeproof recorder` which files to copy, and which instructions to print. The folder of a library also has a program that
+runs it with the recorder under faults (benchmarks/fault_runs.py).
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Maps the states and steps of a store that is backed up and restored to models/backup.py.
+"""The refinement mapping from the model of etcd's backup and restore (model/) to the proven specification, models/backup.py.
+
+With it, `kubeproof explore` checks that each step of the implementation is a sequence of the specification's actions. `Map`
+translates states, and `proposed` lists the actions that a step should correspond to.
 
 An action of the specification concerns both the store and a client, as does a step of the system: its single component contains
 both, so the complete state is known. The contents of compacted revisions are missing in the store's records; they come from the
@@ -47,12 +50,12 @@ Written = Mapping[tuple[int, bytes], bytes]
 
 
 def leaves_out(model: Model) -> list[str]:
-    """Why a model cannot be checked; empty if it can."""
+    """Return the features of a model that this mapping does not cover."""
     return [] if isinstance(model.system, BackupSystem) else ["other systems than backup"]
 
 
 def world(model: Model) -> World:
-    """All revisions that can be reached, and one that is never reached."""
+    """Build the universes. The revisions are all that can be reached, and one that is never reached."""
     assert isinstance(model.system, BackupSystem)
     system = model.system
     writes = model.budgets[WRITES] or 0
@@ -60,7 +63,7 @@ def world(model: Model) -> World:
         universes={
             spec.Watcher: range(system.clients),
             Key: KEYS[: system.keys],
-            spec.Value: [NOTHING, *(b"%d" % each for each in range(1, writes + 1))],
+            spec.Value: [NOTHING, *(b"%d" % count for count in range(1, writes + 1))],
             Revision: range(REVISION_0, REVISION_0 + writes + system.restores * system.bump + 2),
         },
         rigid={},
@@ -69,7 +72,7 @@ def world(model: Model) -> World:
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """All steps."""
+    """Translate all explored steps."""
     mapped = Map(world(model))
     [first] = model.system.initial()
     assert isinstance(first, Cluster)
@@ -84,7 +87,7 @@ class Map:
         self.known = Once(self.map)
 
     def abstract(self, taken: Transition) -> Abstract:
-        """The step in terms of the specification."""
+        """Translate a step into the specification's terms."""
         _, before, event, (after, _, _, *_) = taken
         assert isinstance(before, Cluster)
         assert isinstance(event, Event)
@@ -95,7 +98,7 @@ class Map:
     # ---- states
 
     def map(self, state: Cluster) -> Known:
-        """The facts about the store, its backup and the clients."""
+        """Map the store, its backup and the clients to the specification's state."""
         known = Known()
         server = state.server
         self._written(known, spec.record, written(server.written, server.compact_revision, state.made))
@@ -108,7 +111,7 @@ class Map:
         return known
 
     def _saved(self, known: Known, saved: Saved | None) -> None:
-        """The facts about the backup. A missing one is mapped to a backup of the empty store."""
+        """Map the backup. If there is none, it counts as a backup of the empty store."""
         revision = REVISION_0
         compacted = REVISION_0
         records = {}
@@ -120,46 +123,46 @@ class Map:
         known.assign(spec.saved_compact_revision, (), max(compacted, REVISION_0))
 
     def _client(self, known: Known, number: int, client: Client, current_revision: int) -> None:
-        """The facts about a client. One without a list has received nothing after the current revision.
+        """Map a client. One without a list has received nothing after the current revision.
 
-        Changes up to its list are left open.
+        What it has observed up to the revision of its list stays unknown.
         """
         known.set(spec.has_list, (number,), client.has_list)
         if client.has_list:
             known.assign(spec.position, (number,), client.position)
             known.assign(spec.listed_at, (number,), client.listed_at)
         since = client.listed_at if client.has_list else current_revision
-        seen = {(record.mod_revision, record.key): record.value for record in client.seen}
+        received = {(record.mod_revision, record.key): record.value for record in client.seen}
         for revision in self.world.universes[Revision]:
             if revision > since:
                 for key in self.world.universes[Key]:
-                    known.close(spec.saw, (number, revision, key), *_value(seen, revision, key))
+                    known.close(spec.saw, (number, revision, key), *_value(received, revision, key))
 
-    def _written(self, known: Known, relation: Relation, by: Written) -> None:
+    def _written(self, known: Known, relation: Relation, values: Written) -> None:
         for revision in self.world.universes[Revision]:
             for key in self.world.universes[Key]:
-                known.close(relation, (revision, key), *_value(by, revision, key))
+                known.close(relation, (revision, key), *_value(values, revision, key))
 
 
-def _value(by: Written, revision: int, key: bytes) -> tuple[bytes, ...]:
-    value = by.get((revision, key))
+def _value(values: Written, revision: int, key: bytes) -> tuple[bytes, ...]:
+    value = values.get((revision, key))
     return () if value is None else (value,)
 
 
-def written(content: Committed, compact_revision: int, made: History) -> Written:
-    """The values in the records; before the compacted revision, those in the history of writes."""
-    forgotten = {(main, record.key): record.value for (main, _), record in made.changes if main < compact_revision}
-    return forgotten | {(main, record.key): record.value for main, record in records(content) if main >= compact_revision}
+def written(content: Committed, compact_revision: int, history: History) -> Written:
+    """Return the values in the store's records, completed before the compacted revision from the history of writes."""
+    compacted = {(main, record.key): record.value for (main, _), record in history.changes if main < compact_revision}
+    return compacted | {(main, record.key): record.value for main, record in records(content) if main >= compact_revision}
 
 
 def records(content: Committed) -> Iterator[tuple[int, KeyValue]]:
-    """The records that clients can read. The record written by a bump has no key."""
+    """Yield the records that clients can read. The record that a bump writes has no key."""
     yield from ((main, record) for (main, _), record in content.key if record.key)
 
 
 @lru_cache(maxsize=1 << 12)
 def revisions(content: Committed) -> tuple[int, int]:
-    """The current and the compacted revision of a store opened on this content."""
+    """Return the current and the compacted revision of a store that is opened on this content."""
     store = Server(backend=Backend(committed=content)).store
     return store.revision, store.compact_revision
 
@@ -168,11 +171,12 @@ def revisions(content: Committed) -> tuple[int, int]:
 
 
 def proposed(before: Cluster, name: str, after: Cluster) -> Iterator[Proposal]:
-    """The actions that a step may refine, in order."""
+    """Yield the specification's actions that a step should correspond to, in order."""
     revision = after.server.revision
     if name == WRITE:
-        made = ((main, each) for main, each in records(after.server.written) if main == revision)
-        yield from (("write", {"r": main, "k": each.key, "v": each.value}) for main, each in made)
+        for main, record in records(after.server.written):
+            if main == revision:
+                yield "write", {"r": main, "k": record.key, "v": record.value}
     elif name == COMPACT:
         yield "compact", {"r": after.server.compact_revision}
     elif name == SAVE:
@@ -186,19 +190,21 @@ def proposed(before: Cluster, name: str, after: Cluster) -> Iterator[Proposal]:
 
 
 def _of_client(before: Cluster, name: str, after: Cluster, number: int) -> Iterator[Proposal]:
-    """The action of a client's event. A watch that is canceled at once has no action yet: the client learns of it later."""
-    is_ = after.clients[number]
+    """Yield the actions of a client's event. A watch that is canceled immediately has none until the client learns of it."""
+    now = after.clients[number]
     was = before.clients[number]
-    behind = {"w": number, "r": was.position + 1}
+    from_next = {"w": number, "r": was.position + 1}
     if name == LIST:
         yield "list_all", {"w": number}
     elif name == WATCH and after.watches(number):
-        yield "watch_from", behind
-    elif name == DELIVER and is_.has_list:
-        told = is_.seen[len(was.seen) :]
-        yield from (("deliver", {"w": number, "r": each}) for each in sorted({record.mod_revision for record in told}))
+        yield "watch_from", from_next
+    elif name == DELIVER and now.has_list:
+        received = now.seen[len(was.seen) :]
+        yield from (
+            ("deliver", {"w": number, "r": revision}) for revision in sorted({record.mod_revision for record in received})
+        )
     elif name == DELIVER:
-        yield "refuse_compacted", behind
+        yield "refuse_compacted", from_next
     elif name == DISCONNECT:
         yield "stream_ends", {"w": number}
 

@@ -1,4 +1,7 @@
-"""A system to explore: a store that is backed up and restored, and clients that remember lost writes.
+"""The model with which `kubeproof explore` checks that informer-like clients survive a restore of etcd from a backup.
+
+After a restore, a client that resumes its watch might keep lost writes in its cache, or miss new ones that reuse their revisions.
+`model` takes the options, `system` executes the events on impl/store, `state` holds the result, and `properties` checks it.
 
 There is one component, `cluster`, as each step involves the store and a client: the server as exported by `Server.export`, the
 backup, and for each client its list and the events it has received since. The actions are those of models/backup.py.

@@ -1,4 +1,8 @@
-"""Coverage labels of steps."""
+"""Coverage labels for the steps of the model of etcd's backup and restore.
+
+`system` attaches these to the branches that it takes, and the explorer reports those that never occurred. For example, a search
+in which no restore loses a write says little. `ALWAYS` has the labels that every scenario should reach.
+"""
 
 from __future__ import annotations
 

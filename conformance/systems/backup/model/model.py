@@ -1,4 +1,9 @@
-"""The backup system to explore: its bounds, the options of a restore, and the properties checked."""
+"""The entry point of the model of etcd's backup and restore: builds what `kubeproof explore` searches from a scenario's
+options.
+
+The main options are those of the restore: by how much it bumps the revision, and whether it marks that as compacted. The search
+shows whether they protect clients that were watching before. `describe` formats states for counterexamples.
+"""
 
 from __future__ import annotations
 
@@ -41,6 +46,11 @@ def model(
     if not 1 <= keys <= len(KEYS):
         raise InvalidInput("size", None, f"keys: expected 1 to {len(KEYS)}, got {keys}")
     options = Options()
+    possible_labels = list(labels.ALWAYS)
+    if compactions:
+        possible_labels.append(labels.COMPACTED)
+    if disconnects:
+        possible_labels.append(labels.DISCONNECTED)
     return Model(
         BackupSystem(clients, keys, restores, bump, mark_compacted, saves_empty, options),
         ("cluster",),
@@ -50,34 +60,32 @@ def model(
         always=properties.always(options, leaves_out),
         sometimes=(properties.TOLD, properties.GOES_ON),
         may_end=properties.everybody_watches,
-        labels=(
-            *labels.ALWAYS,
-            *((labels.COMPACTED,) if compactions else ()),
-            *((labels.DISCONNECTED,) if disconnects else ()),
-        ),
+        labels=tuple(possible_labels),
         describe=describe,
     )
 
 
 def describe(value: object) -> str:
-    """A short description of a state."""
+    """Describe a state in one line."""
     assert isinstance(value, Cluster)
     compacted = [f"compacted {value.server.compact_revision}"] if value.server.compact_revision > 0 else []
     saved = [] if value.saved is None else [f"backup of {value.saved.made.revision}"]
-    there = _spoken(value.made.at(value.made.revision).values())
-    store = ", ".join([f"revision {value.server.revision}", *compacted, f"has {there}", *saved])
-    return "; ".join([store, *(_of_client(value, number, each) for number, each in enumerate(value.clients))])
+    contents = _spoken(value.made.at(value.made.revision).values())
+    store = ", ".join([f"revision {value.server.revision}", *compacted, f"has {contents}", *saved])
+    return "; ".join([store, *(_of_client(value, number, client) for number, client in enumerate(value.clients))])
 
 
 def _of_client(cluster: Cluster, number: int, client: Client) -> str:
     if not client.has_list:
         return f"client {number} has no list"
+    text = f"client {number} knows {client.position}, believes {_spoken(client.believes)}"
     stream = cluster.stream(number)
-    watch = [] if stream is None else [f"watches from {stream.watchers[0].watch.start_revision}"]
-    canceled = ["which has been compacted"] if watch and not cluster.watches(number) else []
-    knows = f"client {number} knows {client.position}, believes {_spoken(client.believes)}"
-    return ", ".join([knows, *watch, *canceled])
+    if stream is not None:
+        text += f", watches from {stream.watchers[0].watch.start_revision}"
+        if not cluster.watches(number):
+            text += ", which has been compacted"
+    return text
 
 
 def _spoken(records: Iterable[KeyValue]) -> str:
-    return " and ".join(f"{each.key.decode()} = {each.value.decode()}" for each in records) or "nothing"
+    return " and ".join(f"{record.key.decode()} = {record.value.decode()}" for record in records) or "nothing"

@@ -1,6 +1,8 @@
-"""Properties that must hold across restores. The names are those of models/backup.py.
+"""The properties that must hold across a restore of etcd from a backup. Their ids are those of models/backup.py.
 
-`made` is the history of the present store's writes, computed independently of it (systems/store/model/history.py).
+Revisions must never fall or repeat, and a watching client's cache must match the store: it has no lost write, and misses no new
+one. `kubeproof explore` checks that in every state against `made`, the history of the current store's writes, which is computed
+independently of the store (systems/store/model/history.py).
 """
 
 from __future__ import annotations
@@ -37,12 +39,16 @@ def are_told(state: Local) -> bool:
 
 def skip_nothing(state: Local) -> bool:
     """A watching client has received every change between its list and its position."""
-    return all({each.record for each in since_list(cluster, client)} <= set(client.seen) for cluster, client in watching(state))
+    return all(
+        {change.record for change in since_list(cluster, client)} <= set(client.seen) for cluster, client in watching(state)
+    )
 
 
 def know_nothing_lost(state: Local) -> bool:
     """A watching client has received nothing but the changes between its list and its position."""
-    return all(set(client.seen) <= {each.record for each in since_list(cluster, client)} for cluster, client in watching(state))
+    return all(
+        set(client.seen) <= {change.record for change in since_list(cluster, client)} for cluster, client in watching(state)
+    )
 
 
 def believe_what_is_there(state: Local) -> bool:
@@ -72,27 +78,29 @@ class ReadBack:
             return True
         store = Server.restore(self.options, state.server, NOW_MS).store
         readable = range(max(1, store.compact_revision), store.revision + 1)
-        return all(store.range(b"\x00", b"", each).kvs == list(state.made.at(each).values()) for each in readable)
+        return all(store.range(b"\x00", b"", revision).kvs == list(state.made.at(revision).values()) for revision in readable)
 
 
 def watching(state: Local) -> Iterator[tuple[Cluster, Client]]:
-    """The clients with an open watch."""
+    """Yield the clients that have an open watch."""
     if isinstance(state, Cluster):
         yield from ((state, client) for number, client in enumerate(state.clients) if state.watches(number))
 
 
 def refused(state: Local) -> Iterator[tuple[Cluster, Client]]:
-    """The clients whose stream holds a cancellation because of compaction."""
+    """Yield the clients whose stream holds a cancellation because of a compaction."""
     if isinstance(state, Cluster):
         for number, client in enumerate(state.clients):
             stream = state.stream(number)
-            if stream is not None and any(isinstance(each, Queued) and each.compact_revision for each in stream.waiting):
+            if stream is not None and any(
+                isinstance(response, Queued) and response.compact_revision for response in stream.waiting
+            ):
                 yield state, client
 
 
 def since_list(cluster: Cluster, client: Client) -> list[Change]:
-    """The changes between a client's list and its position."""
-    return [each for each in cluster.made.changes if client.listed_at < each.revision[0] <= client.position]
+    """Return the changes between a client's list and its position."""
+    return [change for change in cluster.made.changes if client.listed_at < change.revision[0] <= client.position]
 
 
 def _clients(state: Local) -> tuple[Client, ...]:
@@ -100,7 +108,7 @@ def _clients(state: Local) -> tuple[Client, ...]:
 
 
 def always(options: Options, leaves_out: Collection[str] = ()) -> tuple[Property, ...]:
-    """All properties except those in `leaves_out`. Raises InvalidInput for an unknown name."""
+    """Return all invariants except those in `leaves_out`. Raises InvalidInput for an unknown name."""
     properties = (
         Property("revision_never_falls", "The revision never falls, across restores.", never_falls),
         Property("revisions_never_repeat", "A revision belongs to one write, across restores.", never_repeat),
@@ -117,10 +125,10 @@ def always(options: Options, leaves_out: Collection[str] = ()) -> tuple[Property
         Property("refused_only_if_compacted", "Only a client behind a compaction has to list again.", refused_only_if_compacted),
         Property("reads_what_was_written", "A restored store has the contents of its backup.", ReadBack(options).reads),
     )
-    if unknown := sorted(set(leaves_out) - {each.id for each in properties}):
-        known = ", ".join(each.id for each in properties)
+    if unknown := sorted(set(leaves_out) - {invariant.id for invariant in properties}):
+        known = ", ".join(invariant.id for invariant in properties)
         raise InvalidInput("leaves_out", None, f"expected some of {known}, got {', '.join(unknown)}")
-    return tuple(each for each in properties if each.id not in leaves_out)
+    return tuple(invariant for invariant in properties if invariant.id not in leaves_out)
 
 
 def is_refused_after_restore(state: Local) -> bool:

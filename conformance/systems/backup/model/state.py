@@ -1,4 +1,9 @@
-"""The state: a store, its backup, the history of writes, and the clients with their views."""
+"""The state of the model of etcd's backup and restore: the store, its latest backup, and the caches of the watching clients.
+
+These are immutable values, so that the explorer can recognise a state that it has visited. `Cluster` also has history
+variables, which no real store has, such as the writes that restores have lost. The properties need them to tell what a client
+should know.
+"""
 
 from __future__ import annotations
 
@@ -55,10 +60,10 @@ class Cluster(NamedTuple):
     restores: int = 0
 
     def stream(self, client: int) -> StreamState | None:
-        """The client's stream, which has one watch."""
-        return next((each for each in self.server.watches if each.id == client), None)
+        """Return the client's stream, which has one watch, or None."""
+        return next((open_stream for open_stream in self.server.watches if open_stream.id == client), None)
 
     def watches(self, client: int) -> bool:
-        """Whether the client has an open watch."""
+        """Return whether the client has an open watch."""
         stream = self.stream(client)
         return stream is not None and stream.watchers[0].group is not Group.COMPACTED

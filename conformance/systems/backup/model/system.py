@@ -1,6 +1,8 @@
-"""The system's events: writes, compactions, a backup, a restore, and clients that list, watch and resume.
+"""The transition system of the model of etcd's backup and restore: what can happen, and what each event does.
 
-Events have the names of the actions in models/backup.py. One member is enough, as all members of a store return the same.
+The store is written, compacted, backed up and restored, while clients list, watch and reconnect like informers. Each step
+rebuilds a real server of impl/store from the state, acts on it, and exports it again. Events have the names of the actions in
+models/backup.py. One member is enough, as all members of a store return the same.
 """
 
 from __future__ import annotations
@@ -64,11 +66,11 @@ class BackupSystem:
     options: Options
 
     def initial(self) -> tuple[Cluster]:
-        """An empty store."""
+        """Return the state with an empty store."""
         return (Cluster(Server.alone(self.options).export(NOW_MS), (Client(),) * self.clients),)
 
     def events(self, _component: int, state: Local) -> Iterator[Event]:
-        """The enabled events."""
+        """Yield the enabled events."""
         cluster = _cluster(state)
         yield from (Event(WRITE, request, WRITES) for request in self._writes(cluster))
         yield from (Event(COMPACT, request, COMPACTIONS) for request in compactions(cluster.made))
@@ -80,7 +82,8 @@ class BackupSystem:
             stream = cluster.stream(number)
             if stream is not None:
                 yield Event(DISCONNECT, number, DISCONNECTS)
-                yield from (Event(DELIVER, number) for _ in stream.waiting[:1])
+                if stream.waiting:
+                    yield Event(DELIVER, number)
             else:
                 yield Event(WATCH if client.has_list else LIST, number)
 
@@ -105,7 +108,7 @@ class BackupSystem:
     # ---- the store
 
     def _writes(self, cluster: Cluster) -> Iterator[Request]:
-        """The possible writes. Each value is written only once, so that a lost write differs from its successor."""
+        """Yield the possible writes. Each value is written only once, so that a lost write differs from its successor."""
         now = cluster.made.at(cluster.made.revision)
         count = len(cluster.made.changes) + len(cluster.lost) + 1
         for key in KEYS[: self.keys]:
@@ -136,10 +139,10 @@ class BackupSystem:
             lost=tuple(lost),
             restores=cluster.restores + 1,
         )
-        return Step(new, labels=(labels.RESTORED, *((labels.WRITES_LOST,) if lost else ())))
+        return Step(new, labels=(labels.RESTORED, labels.WRITES_LOST) if lost else (labels.RESTORED,))
 
     def _restored(self, saved: Saved) -> Committed:
-        """The restored backend. etcdutl rejects a bump without the mark; without it the bumped record is written directly."""
+        """Return the restored backend. etcdutl rejects a bump without the mark, so such a bump is written directly."""
         marked = self.bump if self.marks else 0
         cluster = {NAME: (PEER_URL,)}
         new = backup.restore(saved.snapshot, NAME, cluster, bump_revision=marked, mark_compacted=marked > 0)
@@ -151,16 +154,16 @@ class BackupSystem:
 
 
 def _list(cluster: Cluster, server: Server, number: int) -> Step:
-    answer = server.answer(RangeRequest(ALL_KEYS, TO_THE_END), NOW_MS)
-    assert isinstance(answer, RangeResponse)
-    assert answer.header is not None
-    revision = answer.header.revision
-    client = Client(revision, cluster.restores, answer.kvs, (), revision)
+    response = server.answer(RangeRequest(ALL_KEYS, TO_THE_END), NOW_MS)
+    assert isinstance(response, RangeResponse)
+    assert response.header is not None
+    revision = response.header.revision
+    client = Client(revision, cluster.restores, response.kvs, (), revision)
     return Step(_with(cluster, server, number, client), labels=(labels.LISTED,))
 
 
 def _watch(cluster: Cluster, server: Server, number: int) -> Step:
-    """Watch from the revision after the client's position. Past revisions are read from the history at once, unless compacted."""
+    """Watch from the revision after the client's position. Past revisions are read immediately, unless they are compacted."""
     hub = server.watches
     start = cluster.clients[number].position + 1
     hub.open_stream(number)
@@ -178,9 +181,9 @@ def _deliver(cluster: Cluster, server: Server, number: int) -> Step:
         server.watches.close_stream(number)
         return Step(_with(cluster, server, number, Client()), labels=(labels.TOLD_COMPACTED,))
     client = cluster.clients[number]
-    told = tuple(event.kv for event in response.events)
-    knows = client._replace(seen=(*client.seen, *told), position=told[-1].mod_revision)
-    return Step(_with(cluster, server, number, knows), labels=(labels.RECEIVED,))
+    received = tuple(event.kv for event in response.events)
+    updated = client._replace(seen=(*client.seen, *received), position=received[-1].mod_revision)
+    return Step(_with(cluster, server, number, updated), labels=(labels.RECEIVED,))
 
 
 def _disconnect(cluster: Cluster, server: Server, number: int) -> Step:
@@ -192,7 +195,7 @@ _OF_CLIENTS = {LIST: _list, WATCH: _watch, DELIVER: _deliver, DISCONNECT: _disco
 
 
 def _with(cluster: Cluster, server: Server, number: int = 0, client: Client | None = None) -> Cluster:
-    """The cluster with this server and, if given, this state of a client."""
+    """Commit the server's writes, and return the cluster with its state and, if given, the new state of a client."""
     server.backend.commit()
     clients = cluster.clients
     return cluster._replace(

@@ -1,11 +1,15 @@
-"""Maps local states and steps of members with watch hubs, and of watching clients, to models/watch.py.
+"""The entry point of the refinement mapping from the model of etcd's watches to the proven specification, models/watch.py.
 
-The view of a member holds its revisions, its removed records and the watches of the streams that it serves. The view of a client
-holds where its watches resume, which of them are canceled and, while it has no stream, that none is open. The changes of each
-revision are the same in all runs, as the log is a script. Responses waiting on a stream are in flight.
+`kubeproof explore` uses it to check that the specification allows each step of the implementation. `Map.abstract` translates a
+step, by combining the states from `views` with the actions from `steps`.
 
-Only the order of the places of a watcher's responses matters. So within a step the responses in flight have places from 1 on, and
-newly sent ones have higher places.
+A member is mapped to its revisions, its removed records and the watches of the streams that it serves. A client is mapped to
+where its watches resume, which of them are canceled and, while it has no stream, that none is open. The changes of each
+revision are constants, since the log is a fixed script.
+
+The specification identifies a response in flight by its position ("place") on the stream, of which only the order matters. So
+within one step the waiting responses are numbered from 1, and new ones follow. The last section converts these numbers into
+ones that are stable across steps.
 """
 
 from __future__ import annotations
@@ -68,18 +72,18 @@ class Half(Abstract):
 
 
 def leaves_out(model: Model) -> list[str]:
-    """Why a model cannot be checked; empty if it can."""
+    """Return the features of a model that this mapping does not cover."""
     return [] if isinstance(model.system, WatchSystem) else ["other systems than watch"]
 
 
 def world(model: Model) -> World:
-    """The writes and watches, with a revision for each possible write and one that is never reached."""
+    """Build the universes and constants, with a revision for each possible write and one that is never reached."""
     system = model.system
     assert isinstance(system, WatchSystem)
     writes = model.budgets[PROPOSALS] or 0
-    made = history(system.log.first(writes)).changes
-    watches = {(client.number, each.watch_id): each for client in system.clients for each in client.requests}
-    last = max(REVISION_0 + writes, *(each.start_revision for each in watches.values()))
+    scripted = history(system.log.first(writes)).changes
+    watches = {(client.number, watch.watch_id): watch for client in system.clients for watch in client.requests}
+    last = max(REVISION_0 + writes, *(watch.start_revision for watch in watches.values()))
     return World(
         universes={
             spec.Member: (*range(len(system.members)), ELSEWHERE),
@@ -88,11 +92,11 @@ def world(model: Model) -> World:
             Revision: range(REVISION_0, last + 2),
         },
         rigid={
-            spec.event: {(change.revision[0], change.record.key) for change in made},
+            spec.event: {(change.revision[0], change.record.key) for change in scripted},
             spec.passes: {
                 (w, change.revision[0], change.record.key)
                 for w, request in watches.items()
-                for change in made
+                for change in scripted
                 if wants(request, event_of(change))
             },
         },
@@ -105,27 +109,29 @@ def world(model: Model) -> World:
 
 
 def read(model: Model, taken: Iterable[Transition]) -> Reading:
-    """The steps of members and clients. The log itself has no counterpart in the specification."""
+    """Translate the steps of members and clients. The log itself has no counterpart in the specification."""
     system = model.system
     assert isinstance(system, WatchSystem)
     mapped = Map(system)
-    members = [mapped.member(view(number, each.store.initial(), mapped.room, {})) for number, each in enumerate(system.members)]
-    clients = [mapped.client(each, each.initial()) for each in system.clients]
-    first = [First(each, NOTHING) for each in (*members, *clients, nowhere(system))]
-    steps = [each for each in taken if isinstance(each[1], Member | Client)]
+    members = [
+        mapped.member(view(number, member.store.initial(), mapped.room, {})) for number, member in enumerate(system.members)
+    ]
+    clients = [mapped.client(client, client.initial()) for client in system.clients]
+    first = [First(known, NOTHING) for known in (*members, *clients, nowhere(system))]
+    steps = [transition for transition in taken if isinstance(transition[1], Member | Client)]
     return Reading(world(model), first, steps, mapped.abstract, lasting=partial(lasting, all_places(model)), placed=placed)
 
 
 def nowhere(system: WatchSystem) -> Known:
-    """The state of ELSEWHERE and of watches that are not open yet."""
+    """Return the initial state of the dummy member ELSEWHERE, and of the watches before they are opened."""
     known = Known()
     known.assign(spec.current_revision, (ELSEWHERE,), REVISION_0)
     known.assign(spec.compact_revision, (ELSEWHERE,), REVISION_0)
     for client in system.clients:
-        for each in client.requests:
-            w = client.number, each.watch_id
+        for request in client.requests:
+            w = client.number, request.watch_id
             known.assign(spec.served_by, (w,), ELSEWHERE)
-            known.assign(spec.min_revision, (w,), each.start_revision)
+            known.assign(spec.min_revision, (w,), request.start_revision)
             known.assign(spec.last_place, (w,), 0)
     return known
 
@@ -136,12 +142,12 @@ class Map:
     def __init__(self, system: WatchSystem) -> None:
         self._system = system
         self.room = system.members[0].store.options.watch.channel_limit
-        self._watches = [(client.number, each.watch_id) for client in system.clients for each in client.requests]
+        self._watches = [(client.number, request.watch_id) for client in system.clients for request in client.requests]
         self._values = {spec.served_by: {(w,): ELSEWHERE for w in self._watches}}
         self._known: dict[object, Known] = {}
 
     def abstract(self, taken: Transition) -> Abstract:
-        """The step in terms of the specification."""
+        """Translate a step into the specification's terms."""
         component, before, cause, step = taken
         body = cause.body if isinstance(cause, Message) else cause
         if isinstance(before, Member):
@@ -161,44 +167,44 @@ class Map:
         was = view(number, before, self.room, places_before(before))
         now = view(number, after, self.room, places_after(before, after, sent, together=is_applied))
         calls = calls_of_member(was, cause, now, free)
-        places = range(free + 1 + sum(len(stream.waiting) for stream in after.server.watches))
-        return _abstract(Abstract, self._before(was, cause, free, places), calls, self.member(now), places, self._values)
+        positions = range(free + 1 + sum(len(stream.waiting) for stream in after.server.watches))
+        return _abstract(Abstract, self._before(was, cause, free, positions), calls, self.member(now), positions, self._values)
 
-    def member(self, seen: MemberView) -> Known:
-        """The facts about a member and the watches of the streams that it serves."""
-        if seen not in self._known:
-            known = self._known[seen] = Known()
-            number = seen.number
-            known.assign(spec.current_revision, (number,), seen.revision)
-            known.assign(spec.compact_revision, (number,), seen.compact_revision)
-            _close(known, spec.removed, (number,), seen.removed)
-            for each in seen.watchers:
-                _watcher(known, number, each)
-        return self._known[seen]
+    def member(self, member_view: MemberView) -> Known:
+        """Return what a member's view determines about it, and about the watches of the streams that it serves."""
+        if member_view not in self._known:
+            known = self._known[member_view] = Known()
+            number = member_view.number
+            known.assign(spec.current_revision, (number,), member_view.revision)
+            known.assign(spec.compact_revision, (number,), member_view.compact_revision)
+            _close(known, spec.removed, (number,), member_view.removed)
+            for watcher in member_view.watchers:
+                _watcher(known, number, watcher)
+        return self._known[member_view]
 
-    def _before(self, seen: MemberView, cause: object, free: int, places: range) -> Known:
-        """The facts before a step, with those that a client or another member sends. The places from `free` on are unused."""
-        told = cause if isinstance(cause, Open | Snapshot) else None
-        key = seen, told, free, places
+    def _before(self, member_view: MemberView, cause: object, free: int, positions: range) -> Known:
+        """Map a member before a step, with what the received message reveals. The positions from `free` on are unused."""
+        message = cause if isinstance(cause, Open | Snapshot) else None
+        key = member_view, message, free, positions
         if key not in self._known:
-            own = self._known[key] = _copy(self.member(seen))
+            own = self._known[key] = _copy(self.member(member_view))
             for w in self._watches:
                 own.assign(spec.last_place, (w,), free - 1)
-            for each in seen.watchers:
-                for place in places[free:]:
-                    _close(own, spec.carries, (each.watcher, place), ())
-                    _close(own, spec.progress_at, (each.watcher, place), ())
-            if isinstance(told, Open):
-                for request in told.watches:
-                    w = told.client, request.watch_id
+            for watcher in member_view.watchers:
+                for position in positions[free:]:
+                    _close(own, spec.carries, (watcher.watcher, position), ())
+                    _close(own, spec.progress_at, (watcher.watcher, position), ())
+            if isinstance(message, Open):
+                for request in message.watches:
+                    w = message.client, request.watch_id
                     _not_open(own, w)
                     own.set(spec.canceled, (w,), False)
                     own.assign(spec.next_revision, (w,), request.start_revision)
-            elif isinstance(told, Snapshot):
-                made = history(told.log)
-                own.assign(spec.current_revision, (told.member,), made.revision)
-                own.assign(spec.compact_revision, (told.member,), max(made.compact_revision, REVISION_0))
-                _close(own, spec.removed, (told.member,), removed(told.backend, told.log))
+            elif isinstance(message, Snapshot):
+                sender_history = history(message.log)
+                own.assign(spec.current_revision, (message.member,), sender_history.revision)
+                own.assign(spec.compact_revision, (message.member,), max(sender_history.compact_revision, REVISION_0))
+                _close(own, spec.removed, (message.member,), removed(message.backend, message.log))
         return self._known[key]
 
     # ---- clients
@@ -213,15 +219,15 @@ class Map:
         return _abstract(Half, known, calls, self.client(client, after), range(2), {})
 
     def client(self, client: ClientComponent, state: Client) -> Known:
-        """Where a client's watches resume and, while it has no stream, that none is open."""
-        going_on = tuple(
+        """Map where a client's watches resume and, while it has no stream, that none is open."""
+        resume_points = tuple(
             (watched.next_revision(request.start_revision), watched.compacted > 0)
             for request, watched in zip(client.requests, state.watches, strict=True)
         )
-        key = client.number, going_on, state.member is None
+        key = client.number, resume_points, state.member is None
         if key not in self._known:
             known = self._known[key] = Known()
-            for request, (revision, is_canceled) in zip(client.requests, going_on, strict=True):
+            for request, (revision, is_canceled) in zip(client.requests, resume_points, strict=True):
                 w = client.number, request.watch_id
                 known.assign(spec.next_revision, (w,), revision)
                 known.set(spec.canceled, (w,), is_canceled)
@@ -230,9 +236,9 @@ class Map:
         return self._known[key]
 
     def _receiving(self, client: ClientComponent, state: Client, response: WatchResponse) -> tuple[Known, list[Proposal]]:
-        """The facts of a client when a response arrives, including a cancellation in it, and the actions that deliver it."""
+        """Return what a client knows when a response or cancellation arrives, and the actions that deliver it."""
         assert response.header is not None
-        told = Response(1, changes(response.events), 0 if response.events else response.header.revision)
+        arriving = Response(1, changes(response.events), 0 if response.events else response.header.revision)
         facts = _copy(self.client(client, state))
         calls = list[Proposal]()
         for request, w in zip(client.requests, _watchers(client), strict=True):
@@ -240,8 +246,8 @@ class Map:
                 if response.canceled:
                     facts.set(spec.canceled, (w,), True)
                 else:
-                    _set_in_flight(facts, w, (told,))
-                    calls.append(received(w, told))
+                    _set_in_flight(facts, w, (arriving,))
+                    calls.append(received(w, arriving))
         return facts, calls
 
 
@@ -253,24 +259,24 @@ def _copy(known: Known) -> Known:
     )
 
 
-def _watcher(known: Known, number: int, seen: WatcherView) -> None:
-    w = seen.watcher
+def _watcher(known: Known, number: int, watcher_view: WatcherView) -> None:
+    w = watcher_view.watcher
     known.assign(spec.served_by, (w,), number)
     for relation, group in GROUPS.items():
-        known.set(relation, (w,), seen.group is group)
-    if seen.group is not Group.COMPACTED:
-        known.assign(spec.min_revision, (w,), seen.min_revision)
-        known.set(spec.full, (w,), seen.full)
-        _close(known, spec.pending, (w,), seen.pending)
-        _set_in_flight(known, w, seen.on_stream)
+        known.set(relation, (w,), watcher_view.group is group)
+    if watcher_view.group is not Group.COMPACTED:
+        known.assign(spec.min_revision, (w,), watcher_view.min_revision)
+        known.set(spec.full, (w,), watcher_view.full)
+        _close(known, spec.pending, (w,), watcher_view.pending)
+        _set_in_flight(known, w, watcher_view.on_stream)
 
 
 def _set_in_flight(known: Known, w: Watcher, responses: Iterable[Response]) -> None:
     """Assign the responses in flight on a stream, and close the relations."""
-    _close(known, spec.on_stream, (w,), ((each.place,) for each in responses))
-    for each in responses:
-        _close(known, spec.carries, (w, each.place), each.events)
-        _close(known, spec.progress_at, (w, each.place), [(each.progress,)] if each.progress else ())
+    _close(known, spec.on_stream, (w,), ((response.place,) for response in responses))
+    for response in responses:
+        _close(known, spec.carries, (w, response.place), response.events)
+        _close(known, spec.progress_at, (w, response.place), [(response.progress,)] if response.progress else ())
 
 
 def _not_open(known: Known, w: Watcher) -> None:
@@ -281,37 +287,37 @@ def _not_open(known: Known, w: Watcher) -> None:
     _close(known, spec.on_stream, (w,), ())
 
 
-def _close(known: Known, relation: Relation, beginning: tuple[Any, ...], ends: Iterable[tuple[Any, ...]]) -> None:
-    """The relation holds for exactly these `ends` among the tuples that start with `beginning`."""
-    known.closed.setdefault(relation, set()).add(beginning)
-    known.true.setdefault(relation, set()).update((*beginning, *end) for end in ends)
+def _close(known: Known, relation: Relation, prefix: tuple[Any, ...], ends: Iterable[tuple[Any, ...]]) -> None:
+    """Record that among the tuples that start with `prefix`, the relation holds for exactly these `ends`."""
+    known.closed.setdefault(relation, set()).add(prefix)
+    known.true.setdefault(relation, set()).update((*prefix, *end) for end in ends)
 
 
 def _watchers(client: ClientComponent) -> list[Watcher]:
-    return [(client.number, each.watch_id) for each in client.requests]
+    return [(client.number, request.watch_id) for request in client.requests]
 
 
 def _live(client: ClientComponent, state: Client) -> list[Watcher]:
-    """The watches that are not canceled."""
+    """Return the watches that are not canceled."""
     return [w for w, watched in zip(_watchers(client), state.watches, strict=True) if not watched.compacted]
 
 
 def _abstract(
-    kind: type[Abstract], before: Known, calls: Iterable[Proposal], after: Known, places: range, values: Values
+    kind: type[Abstract], before: Known, calls: Iterable[Proposal], after: Known, positions: range, values: Values
 ) -> Abstract:
     named = tuple(Call(name, tuple(arguments.items())) for name, arguments in calls)
-    return kind(before, NOTHING, named, after, NOTHING, _places(places), values)
+    return kind(before, NOTHING, named, after, NOTHING, _places(positions), values)
 
 
-def _places(places: range) -> Mapping[Sort, Sequence[int]]:
-    return {spec.Place: places}
+def _places(positions: range) -> Mapping[Sort, Sequence[int]]:
+    return {spec.Place: positions}
 
 
-# ---- with the places of all responses ever sent
+# ---- positions that are stable across steps
 
 
 def all_places(model: Model) -> range:
-    """Enough places for all responses: for each watch of each stream, every proposal and every progress notification."""
+    """Return enough positions for all responses: one for every write and progress notification, for each watch and stream."""
     system = model.system
     budgets = {name: left or 0 for name, left in model.budgets.items()}
     assert isinstance(system, WatchSystem)
@@ -320,25 +326,27 @@ def all_places(model: Model) -> range:
     return range(1 + watches * streams * (budgets[PROPOSALS] + budgets[PROGRESS]))
 
 
-def lasting(places: range, step: Abstract) -> Abstract:
-    """The same step over the places of all responses. A client's half keeps only its effect."""
+def lasting(positions: range, step: Abstract) -> Abstract:
+    """Return the step over the positions of all responses. A client's half keeps only its effect."""
     if isinstance(step, Half):
-        return replace(step, before=Known(), calls=(), elements=_places(places))
-    return replace(step, elements=_places(places))
+        return replace(step, before=Known(), calls=(), elements=_places(positions))
+    return replace(step, elements=_places(positions))
 
 
 def placed(step: Abstract, state: Structure) -> Abstract:
-    """The same step, with each place replaced by the response's place among all sent so far."""
+    """Return the step with each response's position replaced by its position among all that were sent so far."""
     free: int = max(state.values[spec.last_place].values())
     last = max(step.before.values.get(spec.last_place, {}).values(), default=0)
     here = step.before.true.get(spec.on_stream, set())
     in_flight = state.true[spec.on_stream]
     names: dict[tuple[Any, Any], int] = {
-        (w, place): whole for w in {w for w, _ in here} for place, whole in zip(_of(w, here), _of(w, in_flight), strict=False)
+        (w, position): absolute
+        for w in {w for w, _ in here}
+        for position, absolute in zip(_of(w, here), _of(w, in_flight), strict=False)
     }
 
-    def through(w: Any, place: int) -> int:
-        return names.get((w, place), free + place - last)
+    def through(w: Any, position: int) -> int:
+        return names.get((w, position), free + position - last)
 
     def renamed(known: Known) -> Known:
         true = dict(known.true)
@@ -346,19 +354,26 @@ def placed(step: Abstract, state: Structure) -> Abstract:
         for relation in (spec.on_stream, spec.carries, spec.progress_at):
             for tuples in (true, closed):
                 if relation in tuples:
+                    # The position is a tuple's second element. The slices allow for a closed prefix that has none.
                     tuples[relation] = {(at[0], *map(through, at[:1], at[1:2]), *at[2:]) for at in tuples[relation]}
         return Known(true, closed, known.values)
 
     calls = tuple(
-        Call(name, tuple((each, through(dict(arguments).get("w"), value) if each == "i" else value) for each, value in arguments))
+        Call(
+            name,
+            tuple(
+                (parameter, through(dict(arguments).get("w"), value) if parameter == "i" else value)
+                for parameter, value in arguments
+            ),
+        )
         for name, arguments in step.calls
     )
     return replace(step, before=renamed(step.before), calls=calls, after=renamed(step.after))
 
 
 def _of(w: Any, on_stream: Iterable[tuple[Any, ...]]) -> list[int]:
-    """The places of the responses in flight to a watcher, in order."""
-    return sorted(place for each, place in on_stream if each == w)
+    """Return the positions of the responses in flight to a watcher, in order."""
+    return sorted(position for watcher, position in on_stream if watcher == w)
 
 
 WATCH = RefinementMap(spec.watch, leaves_out, read)
