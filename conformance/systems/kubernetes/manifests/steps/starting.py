@@ -1,4 +1,10 @@
-"""The first state: workloads without pods, or with those of a dump where they are now."""
+"""Builds the initial state of a search of `kubeproof manifests`.
+
+For plain manifests, that is the workloads without any pods; the installation then creates them. For the dump of a live cluster,
+the search must start where the cluster is now. Each real pod is converted to the pod that the reference controller would have
+created, in its current phase and on its current node. If the dump was taken during a rollout, the pods that are not yet
+replaced get an earlier version of the template.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +51,7 @@ PASSING = ("ContainerCreating", "PodInitializing")
 
 
 class Named(NamedTuple):
-    """A pod of the first state."""
+    """A pod with its name and its slot."""
 
     name: str
     pod: int
@@ -53,7 +59,7 @@ class Named(NamedTuple):
 
 
 def first_state(world: World) -> tuple[State, list[Named]]:
-    """The state before the first step, and the names of its pods."""
+    """Return the state before the first step, and the names of its pods."""
     topology = world.topology
     workloads = []
     pods = []
@@ -61,15 +67,16 @@ def first_state(world: World) -> tuple[State, list[Named]]:
         objects, own = _of_workload(world, number)
         workloads.append(objects)
         pods += own
-    nodes = [world.hosts.numbers[Host(UNREACHABLE)] if is_down(each) else 0 for each in topology.nodes]
+    nodes = [world.hosts.numbers[Host(UNREACHABLE)] if is_down(node) else 0 for node in topology.nodes]
     state = State(tuple(nodes), (), tuple(workloads), ((),) * len(topology.zones), is_pruned=len(world.scope.stages) == 1)
-    state = world.hosts.changed(state, [PodChange(None, NOWHERE, GONE, each.place, each.pod) for each in pods])
+    state = world.hosts.changed(state, [PodChange(None, NOWHERE, GONE, named.place, named.pod) for named in pods])
     claims = world.inventory.storage.claims
     placed = set()
-    for _, pod, place in [each for each in pods if each.pod & PHASE >= STARTING]:
-        new = [each for each in world.templates.of(pod).claims if each not in placed and claims[each].reach != "anywhere"]
+    # The volumes of pods that are already bound are where these pods are.
+    for _, pod, slot in [named for named in pods if named.pod & PHASE >= STARTING]:
+        new = [claim for claim in world.templates.of(pod).claims if claim not in placed and claims[claim].reach != "anywhere"]
         placed.update(new)
-        _, state = with_volumes(world, state, place, Binding(provisioned=tuple(new)))
+        _, state = with_volumes(world, state, slot, Binding(provisioned=tuple(new)))
     return state, pods
 
 
@@ -78,39 +85,42 @@ def _of_workload(world: World, number: int) -> tuple[Objects, list[Named]]:
     if workload.installed is None:
         return (), []
     if workload.ref.kind == "Pod":
-        return (), [
-            *_as_found(world, workload.installed, world.templates.bare(number, workload.installed), is_new=not workload.pods)
-        ]
+        bare = world.templates.bare(number, workload.installed)
+        return (), [*_as_found(world, workload.installed, bare, is_new=not workload.pods)]
     if not workload.pods:
         return world.controllers.applied(number, (), INSTALLED), []
     outdated = _outdated(workload.installed, workload.pods)
-    current = [each for each in workload.pods if each not in outdated]
+    current = [value for value in workload.pods if value not in outdated]
     objects: Objects = ()
     named: list[Named] = []
-    for version, pods in [(EARLIER, outdated), (INSTALLED, current)] if outdated else [(INSTALLED, current)]:
-        replicas = sum(not is_deleted(each) for each in pods) if outdated else workload.installed["spec"].get("replicas", 0)
+    generations = [(EARLIER, outdated), (INSTALLED, current)] if outdated else [(INSTALLED, current)]
+    for version, pods in generations:
+        replicas = sum(not is_deleted(value) for value in pods) if outdated else workload.installed["spec"].get("replicas", 0)
         objects, templates = _revised(world, number, objects, version, pods, replicas)
-        named += [found for each, pod in zip(pods, templates, strict=True) for found in _as_found(world, each, pod)]
+        named += [found for value, pod in zip(pods, templates, strict=True) for found in _as_found(world, value, pod)]
     return objects, named
 
 
 def _outdated(workload: Json, pods: tuple[Json, ...]) -> list[Json]:
-    """The pods that a rollout has yet to replace. Unless a status names the latest revision, it is that of the youngest pod."""
+    """Return the pods that a rollout has yet to replace. The latest revision is that in the status, or of the youngest pod."""
     label = HASH if workload["kind"] == "Deployment" else REVISION_LABEL
-    youngest = max(pods, key=lambda each: each["metadata"].get("creationTimestamp") or "")
+    youngest = max(pods, key=lambda pod: pod["metadata"].get("creationTimestamp") or "")
     latest = workload["status"].get("updateRevision") or labels_of(youngest).get(label)
     is_rolling = workload["kind"] in ("Deployment", "StatefulSet", "DaemonSet")
-    return [each for each in pods if is_rolling and labels_of(each).get(label, latest) != latest]
+    return [pod for pod in pods if is_rolling and labels_of(pod).get(label, latest) != latest]
 
 
 def _revised(
     world: World, number: int, before: Objects, version: Version, pods: list[Json], replicas: int
 ) -> tuple[Objects, list[int]]:
-    """The objects of a workload when its controller has seen a version, and the pod that it creates for each of a dump."""
+    """Let a controller create the ReplicaSet or ControllerRevision of a version.
+
+    Return the workload's objects after that, and for each of the dump's `pods` the pod that the controller would create.
+    """
     controllers = world.controllers
     templates = world.templates
     objects = controllers.applied(number, before, version)
-    values = [controllers.objects[each] for each in objects]
+    values = [controllers.objects[index] for index in objects]
     owner = values[0]
     kind = values[0]["kind"]
     if kind == "Deployment":
@@ -118,52 +128,56 @@ def _revised(
         step = create_newest(view, rollout_of(owner, values[1:]), replicas, NOW)
         plan = controllers.planned("", step, number, values, 0, view)
     elif kind == "StatefulSet":
+        # Each ordinal has its own template. With these settings, a single reconcile creates them all.
         ordinals = [*map(ordinal_of, pods), 0]
-        at_once = controllers.with_spec(
+        parallel = controllers.with_spec(
             objects[0],
             podManagementPolicy="Parallel",
             updateStrategy={"type": "OnDelete"},
             replicas=max(ordinals) + 1,
             ordinals=None,
         )
-        plan = controllers.of_set[number, (at_once, *objects[1:]), 0, (), ()]
+        plan = controllers.of_set[number, (parallel, *objects[1:]), 0, (), ()]
         status = {"currentRevision": plan.status["currentRevision"]}
         objects = controllers.number(owner | {"status": status}), *objects[1:]
     else:
         plan = controllers.of_set[number, objects, 0, (), ()]
-    objects = reduce(updated, [each for each in plan.operations if isinstance(each, Update) and each.position], objects)
+    updates = [operation for operation in plan.operations if isinstance(operation, Update) and operation.position]
+    objects = reduce(updated, updates, objects)
     latest = controllers.objects[objects[-1]]
     if kind == "StatefulSet":
-        created = [each.pod for each in plan.operations if isinstance(each, Creation)]
-        return objects, [created[max(0, ordinal_of(each))] for each in pods]
+        created = [operation.pod for operation in plan.operations if isinstance(operation, Creation)]
+        return objects, [created[max(0, ordinal_of(pod))] for pod in pods]
     if kind == "DaemonSet":
-        return objects, [templates.created(number, owner, new_pod(owner, labels_of(latest)[REVISION_LABEL], ANY_NODE))] * len(
-            pods
-        )
+        body = new_pod(owner, labels_of(latest)[REVISION_LABEL], ANY_NODE)
+        return objects, [templates.created(number, owner, body)] * len(pods)
     return objects, [templates.created(number, latest, pod_of(latest["spec"]["template"], latest))] * len(pods)
 
 
 def _as_found(world: World, value: Json, pod: int, *, is_new: bool = False) -> Iterator[Named]:
-    """A pod in its present phase, unless its node is not in the input. One that is broken now stays so."""
+    """Yield a pod in its current phase, unless its node is not in the input. A pod that is broken now stays broken."""
     name = value["metadata"]["name"]
     node = value["spec"].get("nodeName")
     if not node:
-        place = world.topology.number.get(target_of(value)) if world.templates.of(pod).is_daemon else NOWHERE
-        yield from [Named(name, in_phase(pod, PENDING), place)] if place is not None and not is_deleted(value) else ()
+        slot = world.topology.number.get(target_of(value)) if world.templates.of(pod).is_daemon else NOWHERE
+        if slot is not None and not is_deleted(value):
+            yield Named(name, in_phase(pod, PENDING), slot)
         return
     if node not in world.topology.number:
         return
-    place = world.topology.number[node]
+    slot = world.topology.number[node]
     status = value.get("status") or {}
     containers = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
-    reasons = [each["state"]["waiting"].get("reason") for each in containers if (each.get("state") or {}).get("waiting")]
+    reasons = [
+        container["state"]["waiting"].get("reason") for container in containers if (container.get("state") or {}).get("waiting")
+    ]
     waits_for_others = world.templates.of(pod).needs != NO_NEEDS and not is_ready(value) and not reasons
     if is_deleted(value):
         pod = in_phase(pod, TERMINATING)
     elif is_new or phase(value) != "Running":
         pod = in_phase(pod, STARTING) if {*reasons} <= {*PASSING} else world.templates.stuck(pod, STARTING)
-    elif is_down(world.topology.nodes[place]) or waits_for_others:
+    elif is_down(world.topology.nodes[slot]) or waits_for_others:
         pod = in_phase(pod, UNREADY)
     else:
         pod = in_phase(pod, AVAILABLE) if is_ready(value) or not status.get("conditions") else world.templates.stuck(pod, UNREADY)
-    yield Named(name, pod, place)
+    yield Named(name, pod, slot)

@@ -1,1 +1,9 @@
-"""One group on the nodes of a cluster, with the remembered calls of the controllers, scheduler and API server of impl/."""
+"""The bridge between the compact states of `kubeproof manifests` and the reference implementation in `impl/`.
+
+A `World` (`world`) is the context of one search: one group of workloads on the nodes of the cluster. When the search needs a
+decision, `controllers`, `scheduling` and `budgets` rebuild API objects from the state (`templates`), call the real logic, and
+memoize the result by its inputs. So a few calls serve many states.
+
+`topology` finds interchangeable nodes, and `traits` decides which reductions are sound. `crowding` accounts for the pods of
+other groups, and `endpoints` for the Services on which pods and webhooks depend.
+"""

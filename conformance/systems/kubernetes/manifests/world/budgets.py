@@ -1,4 +1,9 @@
-"""Budgets: their statuses as the disruption controller writes them, and evictions as the API server decides them."""
+"""PodDisruptionBudgets in the search of `kubeproof manifests`: their statuses, and whether they allow an eviction.
+
+States do not store the statuses. `Budgets` derives them on demand by running the reference's disruption controller on the
+state's pods, and lets the reference API server decide each eviction. Both calls are memoized. Pods are first reduced to what
+the controller can distinguish, so that most states hit the cache.
+"""
 
 from __future__ import annotations
 
@@ -45,21 +50,23 @@ class Budgets:
         self._controllers = controllers
         self._hosts = hosts
         self._effort = effort
-        self._statuses, self._evictions = Memo(self._counted), Memo(self._evicted)
+        self._statuses = Memo(self._counted)
+        self._evictions = Memo(self._evicted)
         self._as_counted = Memo(self._counted_as)
 
     def statuses(self, state: State) -> Statuses:
-        """The status of each budget. It is fresh, unless the controller manager has no leader."""
+        """Return the status of each budget. It is up to date, unless the controller manager has no leader."""
         if state.outage:
             return state.outage.budgets
         pods = [self._as_counted[pod] for pod, _ in self._hosts.pods(state)] if self._budgets else []
         return self._statuses[tuple(sorted([pod for pod in pods if pod is not None])), state.workloads]
 
     def eviction(self, pod: int, statuses: Statuses) -> tuple[str, Statuses]:
-        """The reason why the eviction of a pod is rejected or "", and the statuses that it leaves."""
+        """Return why the eviction of a pod is rejected, or "", and the statuses after the attempt."""
         return self._evictions[pod & ~AWAITED, statuses]
 
     def _counted_as(self, pod: int) -> int | None:
+        """Return a pod as the disruption controller counts it, or None if no budget selects it or its TTL has removed it."""
         template = self._templates.of(pod)
         is_removed = pod & PHASE == COMPLETED and template.owner and "ttlSecondsAfterFinished" in template.owner["spec"]
         is_selected = template.budgets or template.former_budgets

@@ -1,7 +1,10 @@
-"""Calls of the controllers of impl/. Each call is remembered by what it reads.
+"""Runs the reference's workload controllers for the search of `kubeproof manifests`, and memoizes what they do.
 
-A controller sees the present pods and fresh statuses. Its requests are answered here, and become a Plan: its writes in order,
-and the ties that it has met.
+One call is one reconcile on up-to-date pods and statuses. No API server is involved: `Controllers` responds to the requests
+itself, and records the writes as a `Plan`. Where the controller picks some of several equal candidates, such as the pods to
+delete in a scale-down, the plan gets a `Tie`, so that `steps/reconciling.py` can explore every choice.
+
+Workloads, ReplicaSets and ControllerRevisions are interned here. States refer to them by number.
 """
 
 from __future__ import annotations
@@ -40,7 +43,7 @@ KINDS = {RESOURCES[kind]: kind for kind in ("ReplicaSet", "ControllerRevision")}
 
 
 class Update(NamedTuple):
-    """A write to an object of the workload. `position` is its place among them, one past the last for a new one."""
+    """A write to one of a workload's objects. `position` is its index among them, or one past the last for a new object."""
 
     position: int
     object: int
@@ -87,8 +90,8 @@ class Plan(NamedTuple):
     @property
     def deletes(self) -> bool:
         """Whether it deletes pods."""
-        options = [each for tie in self.ties for each in tie.options]
-        return any(isinstance(each, Deletion) for each in (*self.operations, *options))
+        options = [option for tie in self.ties for option in tie.options]
+        return any(isinstance(operation, Deletion) for operation in (*self.operations, *options))
 
 
 class Controllers:
@@ -110,14 +113,14 @@ class Controllers:
             "Job": JOB,
         }
         self.of_set = Memo(self._of_set)
-        """By workload, objects, the position of the one that acts, its pods, and their nodes if these matter."""
+        """Plans by workload, objects, the position of the object to reconcile, its pods, and their nodes if these matter."""
         self.of_replica_set = Memo(self._of_replica_set)
-        """By workload, the ReplicaSet, and its pods."""
+        """Plans by workload, ReplicaSet, and its pods."""
         self.of_deployment = Memo(self._of_deployment)
-        """By workload, objects, the statuses of its ReplicaSets, and pods if it waits for them."""
+        """Plans by workload, objects, the statuses of its ReplicaSets, and the pods if it waits for them to terminate."""
 
     def number(self, value: Json) -> int:
-        """The number of an object, without what only reports: versions, conditions, and most of the status."""
+        """Intern an object and return its number. Fields that only report are dropped: versions, and most of the status."""
         metadata = value["metadata"] | {"resourceVersion": "1", "generation": 1}
         if value["kind"] == "Deployment":
             metadata.pop("annotations", None)  # the revision, which its ReplicaSets have, too
@@ -129,7 +132,7 @@ class Controllers:
         return number
 
     def applied(self, workload: int, objects: Objects, version: Version) -> Objects:
-        """The objects after a version was applied. Unless it sets them, it keeps the replicas of an autoscaler."""
+        """Return a workload's objects after a version is applied. An autoscaler's replicas stay, unless the version sets them."""
         given = self._workloads[workload]
         value = given.in_version(version)
         if value is None:
@@ -146,24 +149,26 @@ class Controllers:
         return self.number(value | {"metadata": metadata, "spec": spec, "status": status}), *objects[1:]
 
     def with_spec(self, number: int, **fields: Any) -> int:
-        """An object with other fields in its specification."""
+        """Return the number of an object with some fields of its spec replaced."""
         value = self.objects[number]
         return self.number(value | {"spec": value["spec"] | fields})
 
     def of_daemon_set(self, workload: int, objects: Objects, pods: Sequence[tuple[int, str]], nodes: Sequence[Json]) -> Plan:
-        """The plan of a DaemonSet, which reads all nodes."""
+        """Return the plan of a DaemonSet, whose controller reads all nodes."""
         values = [self._templates.object(pod, node, index) for index, (pod, node) in enumerate(pods)]
-        return self._reconciled(workload, [self.objects[each] for each in objects], 0, values, nodes)
+        return self._reconciled(workload, [self.objects[number] for number in objects], 0, values, nodes)
 
     def _of_set(self, key: tuple[int, Objects, int, tuple[int, ...], tuple[int, ...]]) -> Plan:
         workload, objects, position, pods, nodes = key
-        values = [self.objects[each] for each in objects]
-        shown = [self._templates.object(pod, f"n{nodes[index] if nodes else index}", index) for index, pod in enumerate(pods)]
-        plan = self._reconciled(workload, values, position, shown)
+        values = [self.objects[number] for number in objects]
+        pod_objects = [
+            self._templates.object(pod, f"n{nodes[index] if nodes else index}", index) for index, pod in enumerate(pods)
+        ]
+        plan = self._reconciled(workload, values, position, pod_objects)
         if values[0]["kind"] == "StatefulSet" and not values[0]["spec"]["updateStrategy"].get("rollingUpdate"):
             # Without that field, the status says which pods come back with the old template.
             values[0] = values[0] | {"status": values[0]["status"] | {"currentReplicas": plan.status.get("currentReplicas", 0)}}
-            plan = self._reconciled(workload, values, position, shown)
+            plan = self._reconciled(workload, values, position, pod_objects)
         return plan
 
     def _of_replica_set(self, key: tuple[int, int, tuple[int, ...]]) -> Plan:
@@ -172,13 +177,14 @@ class Controllers:
 
     def _of_deployment(self, key: tuple[int, Objects, Counts, tuple[int, ...]]) -> Plan:
         workload, objects, counts, pods = key
-        values = [self.objects[each] for each in objects]
+        values = [self.objects[number] for number in objects]
         for position, (replicas, available) in enumerate(counts, 1):
             status = {"replicas": replicas, "readyReplicas": available, "availableReplicas": available, "observedGeneration": 1}
             values[position] = values[position] | {"status": status}
         return self._reconciled(workload, values, 0, [self._templates.object(pod, "n", index) for index, pod in enumerate(pods)])
 
     def _pick(self, candidates: Sequence[Any], count: int) -> Sequence[Any]:
+        """Break a tie for a controller by taking the first candidates, and record that any others would do as well."""
         if 0 < count < len(candidates):
             self._ties.append((candidates, count))
         return candidates[:count]
@@ -201,9 +207,10 @@ class Controllers:
         view: View,
         pods: Sequence[Json] = (),
     ) -> Plan:
-        """Run a step of a controller that acts for the object at a position."""
+        """Run a controller's step for the object at `position`, respond to its requests, and return them as a plan."""
         indexes = {pod["metadata"]["name"]: index for index, pod in enumerate(pods)}
-        values, status = [*values], values[position]["status"]
+        values = [*values]
+        status = values[position]["status"]
         operations: list[Operation] = []
         response = None
         while request := resume(step, response):
@@ -222,7 +229,8 @@ class Controllers:
                 values.append(body)
                 operations.append(Update(len(values) - 1, self.number(body), _creation_of(body)))
             elif request.method == "PUT" and resource not in (PODS, PERSISTENT_VOLUME_CLAIMS):
-                status = body["status"] if request.path.endswith("/status") else status
+                if request.path.endswith("/status"):
+                    status = body["status"]
                 operations += self._updated(values, body)
             response = Response(200, body)
         ties = [self._tie(candidates, count, operations, indexes) for candidates, count in self._ties]
@@ -237,12 +245,12 @@ class Controllers:
         return Creation(self._templates.created(workload, owner, anywhere), terms[0]["matchFields"][0]["values"][0])
 
     def _updated(self, values: list[Json], new: Json) -> list[Update]:
-        position = [ref_of(each) for each in values].index(ref_of(new))
+        position = [ref_of(value) for value in values].index(ref_of(new))
         old = values[position]
         values[position] = new
         if _kept(old) == _kept(new):
             return []
-        before, after = [each.get("spec", {}).get("replicas") for each in (old, new)]
+        before, after = [value.get("spec", {}).get("replicas") for value in (old, new)]
         if before != after:
             write = Write("scale", ref_of(new), before=before, after=after)
         else:
@@ -252,20 +260,23 @@ class Controllers:
         return [Update(position, self.number(new), write)]
 
     def _tie(self, candidates: Sequence[Any], count: int, operations: list[Operation], indexes: dict[str, int]) -> Tie:
-        """Take the operations on the first candidates out of the others. Candidates are pods to delete, or nodes for new ones."""
+        """Move the operations on the picked candidates out of `operations`, into a tie among all candidates.
+
+        Candidates are pods to delete, or the names of nodes for new pods.
+        """
         options: list[Creation | Deletion]
         if isinstance(candidates[0], str):
-            pod = next(each.pod for each in operations if isinstance(each, Creation))
+            pod = next(operation.pod for operation in operations if isinstance(operation, Creation))
             options = [Creation(pod, node) for node in candidates]
         else:
-            options = [Deletion(indexes[each["metadata"]["name"]]) for each in candidates]
-        for each in options[:count]:
-            operations.remove(each)
+            options = [Deletion(indexes[candidate["metadata"]["name"]]) for candidate in candidates]
+        for picked in options[:count]:
+            operations.remove(picked)
         return Tie(tuple(options), count)
 
 
 def _kept(value: Json) -> tuple[object, ...]:
-    """What a controller may change of an object, apart from what only reports."""
+    """Return the parts of an object that a controller may change, except for those that only report."""
     annotations = value["kind"] != "Deployment" and value["metadata"].get("annotations")
     return annotations, value.get("spec"), value.get("revision"), value.get("status", {}).get("currentRevision")
 
@@ -281,5 +292,5 @@ def _creation_of(value: Json) -> Write:
 
 
 def updated(objects: Objects, update: Update) -> Objects:
-    """The objects after an update."""
+    """Return a workload's objects after an update."""
     return *objects[: update.position], update.object, *objects[update.position + 1 :]

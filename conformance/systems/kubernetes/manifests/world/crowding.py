@@ -1,4 +1,13 @@
-"""Whether pods of other groups might change a decision of the scheduler, and what the search does then."""
+"""Detects when pods outside the searched group could change a decision of the scheduler.
+
+`kubeproof manifests` searches each group of workloads separately, although all groups share the nodes. At each scheduling
+decision, `Crowding` checks whether the other groups' pods (*rivals*) could have filled the best nodes, using the weights and
+costs of `cluster/capacity.py`. If so, it can widen the choice to the next best nodes, and it records its `Doubts`.
+`search/examination.py` then decides whether the verdict stands, or needs a joint search.
+
+It also guards the reductions that treat nodes as interchangeable (a *block*, see `topology`), and raises an exception when
+capacity makes them unsound.
+"""
 
 from __future__ import annotations
 
@@ -13,8 +22,12 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.topology import To
 from kubeproof.impl.scheduler.framework import Decision, NodeInfo, PodInfo
 
 Mode = Literal["alone", "widened", "merged"]
-"""`alone`: other groups keep out of the way, so that every run is a real one. `widened`: a pod also goes wherever they might
-push it, or waits. `merged`: a block is one node, and a pod goes to any that fits. The last two have all real runs, and more."""
+"""How a search treats capacity. The last two modes over-approximate: they have all real runs, and more.
+
+- `alone`: other groups keep out of the way, so every run is a real one.
+- `widened`: a pod also goes wherever other groups might push it, or stays pending.
+- `merged`: each block is a single node, and a pod goes to any that passes the filters.
+"""
 
 
 class NeedsDepth(Exception):
@@ -51,18 +64,20 @@ class Crowding:
         self._costs = Memo(self._sorted_costs)
 
     def require_depth(self, hosts: Sequence[int], spare: int = 0) -> None:
-        """Raise NeedsDepth unless each node that is taken for roomy has room for another pod."""
+        """Raise NeedsDepth unless each node whose exact capacity is ignored surely fits another pod."""
         topology = self._topology
-        for node, number in enumerate(hosts) if any(topology.limited) else ():
+        if not any(topology.limited):
+            return
+        for node, number in enumerate(hosts):
             if topology.limited[topology.block_of[node]] and len(self._hosts.all[number].pods) >= topology.depth + spare:
                 raise NeedsDepth
 
     def choices(self, pod: PodInfo, decision: Decision) -> tuple[list[NodeInfo], bool]:
-        """The nodes to which a pod may go, and whether one of them certainly has room."""
+        """Return the nodes to which a pod may go, and whether one of them certainly has capacity."""
         if self.mode == "merged":
             return [*decision.feasible], True
-        ranked = sorted(zip(decision.totals, decision.feasible, strict=True), key=lambda each: -each[0])
-        tiers = [[node for _, node in tier] for _, tier in groupby(ranked, lambda each: each[0])]
+        ranked = sorted(zip(decision.totals, decision.feasible, strict=True), key=lambda scored: -scored[0])
+        tiers = [[node for _, node in tier] for _, tier in groupby(ranked, lambda scored: scored[0])]
         if not self._capacity.has_rivals:
             return tiers[0], True
         reached: list[NodeInfo] = []
@@ -75,7 +90,7 @@ class Crowding:
         return (reached, False) if self.mode == "widened" else (tiers[0], True)
 
     def without_node(self, pod: PodInfo, *, has_victims: bool, lacks_only_room: Callable[[], bool]) -> None:
-        """Note what other groups may have to do with a pod that fits nowhere."""
+        """Note whether a pod that fits nowhere might preempt pods of other groups, or choose its victims because of them."""
         if self.mode == "merged":
             return
         if (has_victims and self._capacity.has_rivals) or (self._may_preempt(pod) and lacks_only_room()):
@@ -87,7 +102,7 @@ class Crowding:
             self.doubts.is_entangled = True
 
     def require_room(self, pod: PodInfo, blocks: Sequence[int], present: int) -> None:
-        """Raise NeedsNodes unless merged blocks that hold so many pods of the group have room for another one.
+        """Raise NeedsNodes unless merged blocks that hold `present` pods of the group have capacity for another one.
 
         Terminating pods only delay it, unless it can preempt.
         """
@@ -105,7 +120,7 @@ class Crowding:
         self.doubts.is_entangled |= self._may_preempt(pod)
 
     def _may_be_full(self, pod: PodInfo, nodes: Sequence[NodeInfo]) -> bool:
-        """In a symmetric state these may be any nodes of their blocks, so the cheapest ones count."""
+        """Whether rivals can fill all these nodes. By symmetry they may be any nodes of their blocks, so the cheapest count."""
         request = request_of(pod)
         capacity = self._capacity
         topology = self._topology
@@ -114,20 +129,19 @@ class Crowding:
             block = topology.block_of[topology.number[node.name]]
             taken.setdefault(block, []).append(capacity.weight(map(request_of, node.pods), request) if node.pods else 0)
         cost = sum(
-            max(0, each - own)
+            max(0, node_cost - own)
             for block, weights in taken.items()
-            for each, own in zip(self._costs[block, request], sorted(weights), strict=False)
+            for node_cost, own in zip(self._costs[block, request], sorted(weights), strict=False)
         )
         return cost <= capacity.rival_weight[request]
 
     def _sorted_costs(self, key: tuple[int, Request]) -> list[float]:
+        """Return the sorted costs of a block's nodes. It may stand for any of its twins, so the lowest costs count."""
         block, request = key
         topology = self._topology
         costs = [
-            sorted([self._capacity.cost[name, request] for name in topology.members[each]]) for each in topology.twins[block]
+            sorted([self._capacity.cost[name, request] for name in topology.members[twin]]) for twin in topology.twins[block]
         ]
-        return (
-            min(costs, key=lambda some: sum(max(0, each) for each in some))
-            if self.mode == "merged"
-            else [*map(min, zip(*costs, strict=True))]
-        )
+        if self.mode == "merged":
+            return min(costs, key=lambda of_twin: sum(max(0, cost) for cost in of_twin))
+        return [*map(min, zip(*costs, strict=True))]

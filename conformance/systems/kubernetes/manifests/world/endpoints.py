@@ -1,4 +1,9 @@
-"""The Services that can respond in a state, and the requests that webhooks reject because theirs cannot."""
+"""Determines which Services are down in a search state, and which requests fail because of that.
+
+`Endpoints` derives from a state's pods whether a Service has an endpoint that responds. Readiness probes that depend on a
+Service use this (`steps/probing.py`). So does `Gates`, which models admission webhooks with `failurePolicy: Fail`: while a
+webhook's Service is down, it rejects the requests that it intercepts.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +31,7 @@ class Endpoints:
         self._services = group.services
         self._templates = templates
         self._hosts = hosts
-        self._numbers = {ref_of(each): number for number, each in enumerate(group.services)}
+        self._numbers = {ref_of(service): number for number, service in enumerate(group.services)}
         self._served = Memo(self._find_served)
 
     def is_down(self, state: State, service: Ref | None) -> bool:
@@ -34,6 +39,7 @@ class Endpoints:
         return service in self._numbers and not any(self._numbers[service] in self._served[host] for host in state.nodes)
 
     def _find_served(self, host: int) -> set[int]:
+        """Return the Services for which the pods of one `Host` respond."""
         phase, pods, _ = self._hosts.all[host]
         served: set[int] = set()
         if phase >= DEAD:
@@ -43,9 +49,9 @@ class Endpoints:
             if pod & PHASE in (READY, AVAILABLE):
                 served.update(template.services)
             elif pod & PHASE == UNREADY and template.final == AVAILABLE:  # It works, and only waits for others.
-                served.update(
-                    [each for each in template.services if self._services[each]["spec"].get("publishNotReadyAddresses")]
-                )
+                for number in template.services:
+                    if self._services[number]["spec"].get("publishNotReadyAddresses"):
+                        served.add(number)
         return served
 
 

@@ -1,4 +1,13 @@
-"""Calls of the scheduler of impl/: every node that it may choose for a pod, and every set of victims."""
+"""Runs the reference scheduler for the search of `kubeproof manifests`, and memoizes its decisions.
+
+The real scheduler picks one node, and breaks ties at random. A model checker needs every possibility, so `Scheduling.outlook`
+returns all best nodes for a pod, or else all sets of victims that it might preempt. Scores that depend on a node's load are
+switched off, since the load of a real cluster is not known.
+
+The cache key (`Question`) omits what the scheduler ignores, such as readiness, and is sorted within each *block* of
+interchangeable nodes (`topology`). The result therefore names nodes by block and contents (`Spot`), and `steps/placing.py` maps
+them back.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +56,7 @@ BY_LOAD = ("NodeResourcesFit", "NodeResourcesBalancedAllocation", "ImageLocality
 ORDERS_MAX = 720
 """So many orders of the possible victims on a node are tried."""
 Spot = tuple[int, int]
-"""A node as the scheduler tells it from others: its block, and what it sees there."""
+"""A node up to symmetry: its block, and its contents as far as they matter to the scheduler."""
 Pins = tuple[tuple[int, str, str], ...]
 """Claims with the label and the value of the nodes that reach their volumes."""
 
@@ -60,7 +69,7 @@ class Binding(NamedTuple):
 
 
 class Preemption(NamedTuple):
-    """A way to make room."""
+    """One way to free capacity on a node."""
 
     spot: Spot
     victims: tuple[int, ...]
@@ -90,19 +99,24 @@ class Question(NamedTuple):
 
 
 def _profile(scores: Scores, release: Release, *, has_room: bool = True) -> Profile:
-    whole = DEFAULT_PROFILE._replace(percentage_of_nodes_to_score=100, release=release)
-    unused = {"even": BY_LOAD, "any": [each.name for each in whole.score]}[scores]
-    whole = whole._replace(weights=dict(whole.weights) | dict.fromkeys(unused, 0))
+    """Return the default profile without the scores that are not modelled. Unless it `has_room`, it also ignores capacity."""
+    profile = DEFAULT_PROFILE._replace(percentage_of_nodes_to_score=100, release=release)
+    unused = {"even": BY_LOAD, "any": [plugin.name for plugin in profile.score]}[scores]
+    profile = profile._replace(weights=dict(profile.weights) | dict.fromkeys(unused, 0))
     # One plugin stays, as a profile without scores takes the first node that fits.
     unused = [name for name in unused if name != "ImageLocality"]
     points = {
-        point: tuple([each for each in getattr(whole, point) if each.name not in unused]) for point in ("pre_score", "score")
+        point: tuple([plugin for plugin in getattr(profile, point) if plugin.name not in unused])
+        for point in ("pre_score", "score")
     }
     if not has_room:
-        filters = {point: getattr(whole, point) for point in ("pre_filter", "filter")}
-        points |= {point: tuple([each for each in some if each.name != "NodeResourcesFit"]) for point, some in filters.items()}
+        filters = {point: getattr(profile, point) for point in ("pre_filter", "filter")}
+        points |= {
+            point: tuple([plugin for plugin in plugins if plugin.name != "NodeResourcesFit"])
+            for point, plugins in filters.items()
+        }
         points["post_filter"] = ()
-    return whole._replace(**points)  # type: ignore[arg-type]
+    return profile._replace(**points)  # type: ignore[arg-type]
 
 
 class Scheduling:
@@ -130,34 +144,37 @@ class Scheduling:
             self._without_room if crowding.mode == "merged" else _profile(inventory.problem.scores, inventory.problem.release)
         )
         self._namespaces = inventory.api.namespaces()
-        self._seen, self._outlooks = Memo(self._as_seen), Memo(self._decided)
-        self._infos, self._pods, self._objects = Memo(self._info), Memo(self._pod), Memo(self._objects_for)
+        self._seen = Memo(self._as_seen)
+        self._outlooks = Memo(self._decided)
+        self._infos = Memo(self._info)
+        self._pods = Memo(self._pod)
+        self._objects = Memo(self._objects_for)
 
-    def outlook(self, state: State, place: int, pod: int, budgets: Statuses) -> tuple[Outlook, list[int]]:
-        """What may happen to a pod, and what the scheduler sees on each node."""
-        seen = [*map(self._seen.__getitem__, state.nodes)]
-        if place != NOWHERE:
-            seen[place] = ~seen[place]
+    def outlook(self, state: State, slot: int, pod: int, budgets: Statuses) -> tuple[Outlook, list[int]]:
+        """Return what may happen to a pending pod, and the contents of each node as far as they matter to the scheduler."""
+        contents = [*map(self._seen.__getitem__, state.nodes)]
+        if slot != NOWHERE:
+            contents[slot] = ~contents[slot]
         claims = self._templates.of(pod).claims
         zones = self._topology.zones
-        pins = [(claim, ZONE, zones[zone]) for zone, some in enumerate(state.zones) for claim in some if claim in claims]
-        ordered = tuple(self._topology.sorted_in_blocks(seen))
-        return self._outlooks[Question(pod, ordered, tuple(pins), state.volumes if claims else (), budgets)], seen
+        pins = [(claim, ZONE, zones[zone]) for zone, in_zone in enumerate(state.zones) for claim in in_zone if claim in claims]
+        ordered = tuple(self._topology.sorted_in_blocks(contents))
+        return self._outlooks[Question(pod, ordered, tuple(pins), state.volumes if claims else (), budgets)], contents
 
     def node_info(self, node: int, host: int) -> NodeInfo:
-        """A node with the pods that are bound to it."""
+        """Return a node with the pods that are bound to it."""
         return self._infos[node, self._seen[host]]
 
-    def pod_info(self, pod: int, place: int = NOWHERE) -> PodInfo:
-        """A pod like this one that is not bound yet. That of a DaemonSet is made for the node at `place`."""
-        return self._pods[in_phase(pod & ~AWAITED, PENDING), place, -1]
+    def pod_info(self, pod: int, slot: int = NOWHERE) -> PodInfo:
+        """Return an unbound pod of the same template. That of a DaemonSet is made for the node in `slot`."""
+        return self._pods[in_phase(pod & ~AWAITED, PENDING), slot, -1]
 
     def _as_seen(self, number: int) -> int:
-        """The scheduler does not see whether a pod is ready."""
+        """Reduce a `Host` to what matters to the scheduler, which ignores readiness, drains and unnoticed failures."""
         phase, pods, claims = self._hosts.all[number]
-        shown = [pod & ~AWAITED for pod in pods if pod & PHASE != PENDING]
-        shown = [in_phase(pod, STARTING) if STARTING < pod & PHASE < TERMINATING else pod for pod in shown]
-        return self._hosts.numbers[Host(AS_SEEN[phase], tuple(sorted(shown)), claims)]
+        visible = [pod & ~AWAITED for pod in pods if pod & PHASE != PENDING]
+        visible = [in_phase(pod, STARTING) if STARTING < pod & PHASE < TERMINATING else pod for pod in visible]
+        return self._hosts.numbers[Host(AS_SEEN[phase], tuple(sorted(visible)), claims)]
 
     def _pod(self, key: tuple[int, int, int]) -> PodInfo:
         pod, node, index = key
@@ -173,14 +190,14 @@ class Scheduling:
 
     def _decided(self, question: Question) -> Outlook:
         self._effort.spend(CALL + 2 * len(question.seen))
-        numbers = [~each if each < 0 else each for each in question.seen]
+        numbers = [~host if host < 0 else host for host in question.seen]
         self._crowding.require_depth(numbers)
         pod, snapshot = self._situation(question, numbers)
         decision = schedule(self._profile, pod, snapshot)
         spots = dict(zip(self._topology.names, zip(self._topology.block_of, question.seen, strict=True), strict=True))
         if decision.node:
             nodes, is_certain = self._crowding.choices(pod, decision)
-            return Outlook({spots[each.name]: self._binding(question.pod, snapshot, each) for each in nodes}, is_certain)
+            return Outlook({spots[node.name]: self._binding(question.pod, snapshot, node) for node in nodes}, is_certain)
         preemptions = [*self._preemptions(pod, snapshot, decision, question, numbers)]
         self._crowding.without_node(
             pod, has_victims=bool(preemptions), lacks_only_room=lambda: bool(schedule(self._without_room, pod, snapshot).node)
@@ -192,22 +209,24 @@ class Scheduling:
         names = self._topology.names
         hosts = self._hosts.all
         claims = self._templates.of(question.pod).claims
-        place = next((node for node, each in enumerate(question.seen) if each < 0), NOWHERE)
-        pod = self._pods[question.pod, place, -1]
+        slot = next((node for node, content in enumerate(question.seen) if content < 0), NOWHERE)
+        pod = self._pods[question.pod, slot, -1]
         pins = [*question.pins]
         nominated: dict[str, tuple[PodInfo, ...]] = {}
         for node, number in enumerate(numbers):
             if number:
-                waiting = [info for each, info in self._on(node, number) if each & PHASE == NOMINATED]
-                nominated |= {names[node]: tuple(waiting)} if waiting else {}
+                waiting = [info for other, info in self._on(node, number) if other & PHASE == NOMINATED]
+                if waiting:
+                    nominated[names[node]] = tuple(waiting)
                 host = self._topology.nodes[node]["metadata"]["labels"][HOSTNAME]
                 pins += [(claim, HOSTNAME, host) for claim in hosts[number].claims if claim in claims]
         if question.pod & PHASE == NOMINATED:
-            pod = next(info for each, info in self._on(place, numbers[place]) if each == question.pod)
+            pod = next(info for other, info in self._on(slot, numbers[slot]) if other == question.pod)
         objects = self._objects[self._templates.of(question.pod), tuple(pins), question.volumes, question.budgets]
         return pod, Snapshot({names[node]: self._infos[node, number] for node, number in enumerate(numbers)}, nominated, objects)
 
     def _objects_for(self, key: tuple[Template, Pins, tuple[tuple[int, str], ...], Statuses]) -> Objects:
+        """Return the objects other than pods and nodes that the scheduler reads for a pod of a template."""
         template, pins, given, statuses = key
         storage = self._inventory.storage
         claims = []
@@ -215,14 +234,21 @@ class Scheduling:
         for number in template.claims:
             claim = storage.claims[number]
             name = dict(given).get(number) or claim.object["spec"].get("volumeName")
-            if places := [(label, value) for pinned, label, value in pins if pinned == number]:
+            if domains := [(label, value) for pinned, label, value in pins if pinned == number]:
                 name = f"provisioned-{number}"
-                volumes[name] = provisioned(name, places[0][0], [value for _, value in places])
-            own = [storage.volumes[name]] if name in storage.volumes else [] if name else storage.free_volumes(claim)
-            volumes |= {each["metadata"]["name"]: each for each in own}
+                volumes[name] = provisioned(name, domains[0][0], [value for _, value in domains])
+            if name in storage.volumes:
+                own = [storage.volumes[name]]
+            elif name:
+                own = []
+            else:
+                own = storage.free_volumes(claim)
+            volumes |= {volume["metadata"]["name"]: volume for volume in own}
             claims.append(bound(claim.object, name) if name else claim.object)
         volumes |= {name: taken(volumes[name], storage.claims[number].object) for number, name in given if name in volumes}
-        budgets = [each | {"status": budget_status_json(one)} for each, one in zip(self._group.budgets, statuses, strict=False)]
+        budgets = [
+            budget | {"status": budget_status_json(status)} for budget, status in zip(self._group.budgets, statuses, strict=False)
+        ]
         lists: dict[str, Sequence[Json]] = {
             "services": self._group.services,
             "namespaces": self._namespaces,
@@ -239,8 +265,8 @@ class Scheduling:
         if not self._templates.of(pod).claims:
             return Binding()
         storage = self._inventory.storage
-        claims = [each for some in snapshot.objects["persistentvolumeclaims"].values() for each in some.values()]
-        found = find(snapshot, [each for each in claims if not is_bound(each)], node)
+        claims = [info for by_name in snapshot.objects["persistentvolumeclaims"].values() for info in by_name.values()]
+        found = find(snapshot, [info for info in claims if not is_bound(info)], node)
         assert not isinstance(found, str)
         volumes = [(storage.number(*claim.key), volume.name) for claim, volume in found.bound]
         return Binding(tuple(volumes), tuple([storage.number(*claim.key) for claim in found.provisioned]))
@@ -248,24 +274,25 @@ class Scheduling:
     def _preemptions(
         self, pod: PodInfo, snapshot: Snapshot, decision: Decision, question: Question, numbers: Sequence[int]
     ) -> Iterator[Preemption]:
-        """Of pods of equal priority the scheduler spares those that have started first, which may be any."""
+        """Yield each preemption that the scheduler may choose. Of equal priorities it spares the oldest, which may be any."""
         if not decision.post_filter or not decision.post_filter.chosen:
             return
-        candidates = self._candidates(pod, snapshot, [each.node for each in decision.post_filter.candidates])
-        bearable = min(max(harm(each)[:4] for each in some) for some in candidates.values())
+        candidates = self._candidates(pod, snapshot, [option.node for option in decision.post_filter.candidates])
+        # A candidate can win only if it is no worse than the worst case of every other node.
+        bearable = min(max(harm(option)[:4] for option in of_node) for of_node in candidates.values())
         ways: dict[Preemption, None] = {}
-        for name, some in candidates.items():
+        for name, of_node in candidates.items():
             node = self._topology.number[name]
             present = self._on(node, numbers[node])
-            lesser = [each for each, info in present if each & PHASE == NOMINATED and info.priority < pod.priority]
-            for candidate in [each for each in some if harm(each)[:4] <= bearable]:
-                victims = [each for each, info in present if info in candidate.victims and not info.is_terminating]
+            outranked = [other for other, info in present if other & PHASE == NOMINATED and info.priority < pod.priority]
+            for candidate in [option for option in of_node if harm(option)[:4] <= bearable]:
+                victims = [other for other, info in present if info in candidate.victims and not info.is_terminating]
                 spot = self._topology.block_of[node], question.seen[node]
-                ways[Preemption(spot, tuple(victims), tuple(lesser) if victims else ())] = None
+                ways[Preemption(spot, tuple(victims), tuple(outranked) if victims else ())] = None
         yield from ways
 
     def _candidates(self, pod: PodInfo, snapshot: Snapshot, names: Sequence[str]) -> dict[str, list[Candidate]]:
-        """The victims on each node in every order of its pods. All have the same start time, so that their order decides."""
+        """Return the victims on each node for every order of its pods. Their start times are equal, so the order decides."""
         orders = {name: [*islice(_orders(snapshot.nodes[name].pods, pod.priority), ORDERS_MAX + 1)] for name in names}
         rounds = max(map(len, orders.values()))
         if rounds > ORDERS_MAX:
@@ -273,15 +300,18 @@ class Scheduling:
         candidates: dict[str, list[Candidate]] = {}
         for number in range(rounds):
             self._effort.spend(CALL + 10 * len(snapshot.nodes))
-            changed = {name: NodeInfo(snapshot.nodes[name].node, some[number % len(some)]) for name, some in orders.items()}
+            changed = {
+                name: NodeInfo(snapshot.nodes[name].node, of_node[number % len(of_node)]) for name, of_node in orders.items()
+            }
             result = schedule(self._profile, pod, Snapshot({**snapshot.nodes, **changed}, snapshot.nominated, snapshot.objects))
-            for each in result.post_filter.candidates if result.post_filter else ():
-                candidates.setdefault(each.node, []).append(each)
+            if result.post_filter:
+                for candidate in result.post_filter.candidates:
+                    candidates.setdefault(candidate.node, []).append(candidate)
         return candidates
 
 
 def _orders(pods: Sequence[PodInfo], priority: int) -> Iterator[tuple[PodInfo, ...]]:
-    """All orders of the pods of each priority below one, apart from the order of equal pods."""
+    """Yield all orders of the pods within each priority below `priority`, without permuting equal pods."""
     if not pods:
         yield ()
         return
@@ -296,5 +326,5 @@ def _orders(pods: Sequence[PodInfo], priority: int) -> Iterator[tuple[PodInfo, .
 
 
 def _kind(pod: PodInfo) -> str:
-    """Equal for equal pods on a node, whose generated names differ only in an index."""
+    """Return a key that is the same for equal pods on a node, whose generated names differ only in an index."""
     return pod.name.rpartition("/")[0] or pod.name

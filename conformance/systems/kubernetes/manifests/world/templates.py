@@ -1,4 +1,12 @@
-"""Templates: a pod as the API server admits it, without a name and a node. Objects are made of them only for calls of impl/."""
+"""Interns the pods of a search of `kubeproof manifests`, so that a state can store each pod as one integer.
+
+A `Template` is a pod after admission, without a generated name or a node, together with facts that the search needs all the
+time: which Services and budgets select it, and which claims it uses. A pod in a state is the number of its template plus its
+phase (`state.py`). `Templates.object` turns it back into an API object when code of `impl/` must read it.
+
+Controllers only copy most of a pod template. To make their calls cheap, they get an *abridged* one, in which a digest stands
+for the rest.
+"""
 
 from __future__ import annotations
 
@@ -71,13 +79,13 @@ class Template:
     claims: tuple[int, ...]
     services: tuple[int, ...]
     former_services: tuple[int, ...]
-    """Those that select it in the deployed version."""
+    """The Services that select it in the deployed version."""
     budgets: tuple[int, ...]
     rejection: str
     """Why it can never be created."""
     obstacles: Obstacles
     former_budgets: tuple[int, ...]
-    """Those whose selector changes, and has selected it in the deployed version."""
+    """The budgets whose selector changes, and which selected it in the deployed version."""
     needs: Needs
 
 
@@ -94,7 +102,7 @@ class Templates:
         self.object = cache(self._object)
 
     def of(self, pod: int) -> Template:
-        """The template of a pod."""
+        """Return the template of a pod."""
         return self.all[pod >> TEMPLATE]
 
     def get_obstacles(self, state: State, pod: int) -> Obstacles:
@@ -102,7 +110,9 @@ class Templates:
         return self.of(pod).obstacles if state.is_pruned else NO_OBSTACLES
 
     def abridged(self, value: Json, revision: int) -> Json:
-        """The template of a workload with a digest for all that its controller only copies. That keeps each call short."""
+        """Return a workload's pod template with a digest, as the container's name, in place of what its controller only
+        copies.
+        """
         template = template_of(value)
         digest = sha256(json.dumps([ref_of(value), template], sort_keys=True).encode()).hexdigest()[:16]
         self._sources.setdefault(digest, (template, revision))
@@ -113,14 +123,14 @@ class Templates:
         }
 
     def unabridged(self, value: Json) -> Json:
-        """A template or pod with all that `abridged` has left out."""
+        """Restore in a template or pod everything that `abridged` has omitted."""
         template, _ = self._sources[source_of(value)]
         annotations = (template["metadata"].get("annotations") or {}) | (value["metadata"].get("annotations") or {})
         spec = template["spec"] | value["spec"] | {"containers": template["spec"]["containers"]}
         return {"metadata": value["metadata"] | ({"annotations": annotations} if annotations else {}), "spec": spec}
 
     def created(self, workload: int, owner: Json, body: Json) -> int:
-        """The pod that a controller creates with this request, pending."""
+        """Return the pending pod that a controller creates with this request body."""
         key = workload, json.dumps(body)
         if key not in self._numbers:
             namespace = owner["metadata"]["namespace"]
@@ -134,10 +144,10 @@ class Templates:
         return self._numbers[key]
 
     def bare(self, workload: int, pod: Json) -> int:
-        """A pod that no modelled controller owns, pending."""
+        """Return the pending pod for an object that no modelled controller owns."""
         key = workload, ""
         if key not in self._numbers:
-            owners = [each["kind"] for each in pod["metadata"].get("ownerReferences") or ()]
+            owners = [owner["kind"] for owner in pod["metadata"].get("ownerReferences") or ()]
             metadata = template_of(pod)["metadata"] | {name: pod["metadata"][name] for name in ("name", "namespace")}
             own = {"metadata": metadata, "spec": pod["spec"]}
             template = self._template(workload, own, own, None, "")
@@ -145,13 +155,13 @@ class Templates:
         return self._numbers[key]
 
     def stuck(self, pod: int, phase: int) -> int:
-        """The same pod, if it stays in a phase for ever."""
+        """Return a variant of a pod that stays in a phase permanently."""
         if (pod, phase) not in self._stuck:
             self._stuck[pod, phase] = self._add(replace(self.of(pod), final=phase)) | phase
         return self._stuck[pod, phase]
 
     def _object(self, pod: int, node: str, index: int) -> Json:
-        """A pod as controllers and the scheduler see it. `index` tells it from equal ones."""
+        """Return a pod as an API object for controllers and the scheduler. `index` distinguishes equal pods."""
         template = self.of(pod)
         phase = pod & PHASE
         name = template.name or f"{pod}/{node}/{index}"
@@ -168,7 +178,7 @@ class Templates:
 
     def _add(self, template: Template) -> int:
         self.all.append(template)
-        return len(self.all) - 1 << TEMPLATE
+        return (len(self.all) - 1) << TEMPLATE
 
     def _template(self, workload: int, pod: Json, body: Json, owner: Json | None, source: str) -> Template:
         group = self._group
@@ -178,10 +188,14 @@ class Templates:
         claims = tuple([storage.number(info.namespace, name) for name in claim_names(info)])
         # The pod of a CronJob or a hook serves nothing, and must not hide an outage.
         served = () if group.workloads[workload].is_recurring else group.services
-        services = [(each, {"matchLabels": each["spec"]["selector"]}) for each in served]
-        former = [(each, self._inventory.old_selectors.get(ref_of(each))) for each in served]
-        volumes = [each for each in pod["spec"].get("volumes") or () if "ephemeral" not in each]
-        spec = {name: each for name, each in pod["spec"].items() if name not in LEFT_OUT} | {"volumes": volumes}
+        services = [(service, {"matchLabels": service["spec"]["selector"]}) for service in served]
+        former_services: list[tuple[Json, Json | None]] = []
+        for service in served:
+            labels = self._inventory.old_selectors.get(ref_of(service))
+            former_services.append((service, {"matchLabels": labels} if labels else None))
+        former_budgets = [(budget, self._inventory.former_selectors.get(ref_of(budget))) for budget in group.budgets]
+        volumes = [volume for volume in pod["spec"].get("volumes") or () if "ephemeral" not in volume]
+        spec = {name: value for name, value in pod["spec"].items() if name not in LEFT_OUT} | {"volumes": volumes}
         return Template(
             pod=pod | {"spec": spec},
             body=body,
@@ -195,15 +209,13 @@ class Templates:
             waits_to_be_available=bool(owner and owner["spec"].get("minReadySeconds")),
             is_daemon=kind == "DaemonSet",
             claims=claims,
-            services=tuple([each for each in _selecting(services, info) if self._has_ports(group.services[each], pod)]),
-            former_services=_selecting([(each, {"matchLabels": labels} if labels else None) for each, labels in former], info),
-            budgets=_selecting([(each, each["spec"].get("selector")) for each in group.budgets], info),
+            services=tuple([number for number in _selecting(services, info) if self._has_ports(group.services[number], pod)]),
+            former_services=_selecting(former_services, info),
+            budgets=_selecting([(budget, budget["spec"].get("selector")) for budget in group.budgets], info),
             needs=find_needs(group.workloads[workload].versions[-1], body),
-            rejection=next(filter(None, [storage.claims[each].rejection for each in claims]), ""),
+            rejection=next(filter(None, [storage.claims[claim].rejection for claim in claims]), ""),
             obstacles=find_obstacles(self._inventory.problem.change.missing, info.namespace, body["spec"]),
-            former_budgets=_selecting(
-                [(each, self._inventory.former_selectors.get(ref_of(each))) for each in group.budgets], info
-            ),
+            former_budgets=_selecting(former_budgets, info),
         )
 
     def _has_ports(self, service: Json, pod: Json) -> bool:
@@ -212,32 +224,31 @@ class Templates:
 
 
 def source_of(value: Json) -> str:
-    """The digest in an abridged template, or in a pod that was made of one."""
+    """Return the digest in an abridged template, or in a pod that was made from one."""
     return str(value["spec"]["containers"][0]["name"])
 
 
 def for_node(spec: Json, node: str) -> Json:
-    """The specification of a pod of a DaemonSet, for another node."""
+    """Return the spec of a DaemonSet's pod with its node affinity set to another node."""
     terms = [{"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}]
     node_affinity = spec["affinity"]["nodeAffinity"] | {REQUIRED: {"nodeSelectorTerms": terms}}
     return spec | {"affinity": spec["affinity"] | {"nodeAffinity": node_affinity}}
 
 
 def _selecting(selectors: Sequence[tuple[Json, Json | None]], pod: PodInfo) -> tuple[int, ...]:
-    return tuple(
-        [
-            number
-            for number, (value, selector) in enumerate(selectors)
-            if value["metadata"]["namespace"] == pod.namespace and selector_of(selector).matches(pod.labels)
-        ]
-    )
+    """Return the indexes of the objects whose selector matches a pod in their namespace."""
+    numbers = []
+    for number, (value, selector) in enumerate(selectors):
+        if value["metadata"]["namespace"] == pod.namespace and selector_of(selector).matches(pod.labels):
+            numbers.append(number)
+    return tuple(numbers)
 
 
 def _final_phase(pod: PodInfo) -> int:
-    behaviours = [behaviour(each["image"]) for each in pod.spec["containers"]]
-    if not all(each.starts for each in behaviours):
+    behaviours = [behaviour(container["image"]) for container in pod.spec["containers"]]
+    if not all(container.starts for container in behaviours):
         return STARTING
-    return AVAILABLE if all(each.is_ready for each in behaviours) and NEVER_READY not in pod.annotations else UNREADY
+    return AVAILABLE if all(container.is_ready for container in behaviours) and NEVER_READY not in pod.annotations else UNREADY
 
 
 def _status(phase: int, node: str) -> Json:
@@ -245,7 +256,11 @@ def _status(phase: int, node: str) -> Json:
     conditions = [{"type": "Ready", "status": str(phase in (READY, AVAILABLE)), "lastTransitionTime": since}]
     if phase == PREEMPTED:
         conditions.append({"type": "DisruptionTarget", "status": "True", "reason": "PreemptionByScheduler"})
-    status: Json = {"phase": "Pending" if phase <= STARTING else "Succeeded" if phase == COMPLETED else "Running"}
+    status: Json = {"phase": "Running"}
+    if phase <= STARTING:
+        status["phase"] = "Pending"
+    elif phase == COMPLETED:
+        status["phase"] = "Succeeded"
     if phase == NOMINATED:
         status["nominatedNodeName"] = node
     if phase >= STARTING:

@@ -1,7 +1,12 @@
-"""The nodes as a group sees them, and their symmetry.
+"""Symmetry reduction over nodes and zones, for the search of `kubeproof manifests`.
 
-Nodes of a zone that nothing in the group tells apart are a block, and zones of equal blocks are alike. States that differ only in
-which node of a block, or which of such zones, holds what, have the same canonical form.
+A workload usually does not care which of ten identical nodes it runs on. The nodes of a zone that no selector, taint or
+capacity limit of the searched group tells apart form a *block*. Zones that consist of equal blocks are interchangeable too, and
+their corresponding blocks are *twins*.
+
+`Topology.canonical` sorts the contents of the nodes within each block, and then the interchangeable zones, so that symmetric
+states become equal. In a *merged* topology, which over-approximates, each block is collapsed into one node of unlimited
+capacity.
 """
 
 from __future__ import annotations
@@ -28,7 +33,7 @@ from kubeproof.impl.scheduler.framework import ObjectInfo
 from kubeproof.impl.scheduler.plugins.spread_constraints import HOSTNAME
 
 AS_SEEN = {UP: UP, DEAD: UP, DRAINING: CORDONED, UPGRADING: CORDONED, CORDONED: CORDONED, UNREACHABLE: UNREACHABLE}
-"""What the Node shows of each phase."""
+"""For each phase of a node, what components can tell from its Node object."""
 TAINTS = {
     UP: (),
     CORDONED: (("unschedulable", "NoSchedule"),),
@@ -44,19 +49,19 @@ class Likeness(NamedTuple):
     has_zones: bool = True
     """Whether it matters which nodes share a zone."""
     depth: int = 0
-    """Nodes that have room for so many of its pods are equal in room."""
+    """Nodes that fit at least this many of the group's pods count as equal in capacity."""
     is_merged: bool = False
-    """Whether each block is to become one node without a limit of room."""
+    """Whether each block is to become one node of unlimited capacity."""
 
 
 class Topology:
-    """Nodes are numbered zone by zone, and block by block."""
+    """The nodes of a search, numbered zone by zone and block by block, so that each block and zone is a slice."""
 
     def __init__(self, nodes: Sequence[Json], capacity: Capacity, likeness: Likeness) -> None:
         self._capacity = capacity
         self._likeness = likeness
-        self._is_hostname_unique = len({each["metadata"]["labels"][HOSTNAME] for each in nodes}) == len(nodes)
-        keyed = [(self._zone(each), self._kind(each, number), number) for number, each in enumerate(nodes)]
+        self._is_hostname_unique = len({node["metadata"]["labels"][HOSTNAME] for node in nodes}) == len(nodes)
+        keyed = [(self._zone(node), self._kind(node, number), number) for number, node in enumerate(nodes)]
         self.nodes: list[Json] = []
         self.members: list[list[str]] = []
         """The names of the nodes of each block."""
@@ -68,7 +73,7 @@ class Topology:
         for (zone, kind), keys in groupby(sorted(keyed), lambda key: key[:2]):
             block = [nodes[number] for _, _, number in keys]
             shapes[zone].append((kind, self._add(block, self.zones.index(zone))))
-        self.names = [each["metadata"]["name"] for each in self.nodes]
+        self.names = [node["metadata"]["name"] for node in self.nodes]
         self._blocks = [span for span in _spans(self.block_of) if span.stop - span.start > 1]
         self._alike = self._alike_zones(shapes)
         self.twins = self._twins()
@@ -81,14 +86,14 @@ class Topology:
         self.depth = likeness.depth
 
     def sorted_in_blocks(self, values: Sequence[int]) -> list[int]:
-        """A value for each node, sorted within each block."""
+        """Sort a list with one value per node within each block."""
         ordered = [*values]
         for span in self._blocks:
             ordered[span] = sorted(ordered[span])
         return ordered
 
     def canonical(self, state: State) -> State:
-        """The one state that stands for all that are symmetric to this one."""
+        """Return the representative of all states that are symmetric to this one."""
         if not self._blocks and not self._alike:
             return state
         nodes = self.sorted_in_blocks(state.nodes)
@@ -101,13 +106,14 @@ class Topology:
         return State(tuple(nodes), state.waiting, state.workloads, tuple(zones), *state[4:])
 
     def distinct(self, state: State) -> list[int]:
-        """Of the nodes of a block that hold the same, the first."""
+        """Return one node, the first, for each combination of block and contents."""
         last = len(state.nodes) - 1
+        # The nodes are visited in reverse, so that the first one overwrites the others.
         first = dict(zip(zip(self.block_of[::-1], state.nodes[::-1], strict=True), range(last, -1, -1), strict=True))
         return sorted(first.values())
 
     def _add(self, block: list[Json], zone: int) -> int:
-        names = [each["metadata"]["name"] for each in block]
+        names = [node["metadata"]["name"] for node in block]
         kept = block[:1] if self._likeness.is_merged else block
         self.number |= {name: len(self.nodes) + min(index, len(kept) - 1) for index, name in enumerate(names)}
         self.nodes += kept
@@ -120,7 +126,7 @@ class Topology:
         return str(node["metadata"]["labels"].get(ZONE, "")) if self._likeness.has_zones else ""
 
     def _kind(self, node: Json, number: int) -> str:
-        """Equal for nodes of a zone that the group cannot tell apart."""
+        """Return a key that is equal for the nodes of a zone that the group cannot tell apart."""
         words = self._likeness.words
         name = node["metadata"]["name"]
         labels = node["metadata"]["labels"]
@@ -130,11 +136,12 @@ class Topology:
         if ("Gt" in words or "Lt" in words) and any(labels.get(key, "").isdecimal() for key in (HOSTNAME, ZONE)):
             return f"{number:09}"
         relevant = {key: value for key, value in labels.items() if key in words and key not in (HOSTNAME, ZONE)}
-        taints = sorted([(each["key"], each.get("value", ""), each["effect"]) for each in node["spec"].get("taints") or ()])
+        taints = sorted([(taint["key"], taint.get("value", ""), taint["effect"]) for taint in node["spec"].get("taints") or ()])
         condition = [bool(node["spec"].get("unschedulable")), is_down(node), node["status"].get("declaredFeatures")]
         return json.dumps([relevant, taints, condition, self._size(name)], sort_keys=True)
 
     def _size(self, name: str) -> object:
+        """Return what distinguishes a node's capacity, or None if it is large enough not to matter."""
         slots = self._capacity.slots(name)
         if self._likeness.is_merged or slots >= self._likeness.depth:
             return None
@@ -147,7 +154,7 @@ class Topology:
         names = [name for block in blocks for name in self.members[block]]
         if self._likeness.is_merged or self._size(names[0]) is not None:
             return False
-        return len({tuple(self._free(each)) for each in names}) > 1
+        return len({tuple(self._free(name)) for name in names}) > 1
 
     def _alike_zones(self, shapes: dict[str, list[tuple[str, int]]]) -> list[list[tuple[int, slice]]]:
         words = self._likeness.words
@@ -155,7 +162,7 @@ class Topology:
         for number, (zone, span) in enumerate(zip(self.zones, _spans(self.zone_of), strict=True)):
             is_named = words is None or not zone or zone in words
             classes.setdefault(zone if is_named else tuple(shapes[zone]), []).append((number, span))
-        return [each for each in classes.values() if len(each) > 1]
+        return [members for members in classes.values() if len(members) > 1]
 
     def _twins(self) -> list[list[int]]:
         twins = [[block] for block in range(len(self.members))]
@@ -169,12 +176,15 @@ class Topology:
     def _info(self, key: tuple[int, int]) -> ObjectInfo:
         number, phase = key
         node = self.nodes[number]
-        seen = AS_SEEN[phase]
-        taints = [*(node["spec"].get("taints") or ()), *[{"key": PREFIX + key, "effect": effect} for key, effect in TAINTS[seen]]]
-        spec = {"taints": taints, "unschedulable": seen == CORDONED or bool(node["spec"].get("unschedulable"))}
+        visible = AS_SEEN[phase]
+        taints = [
+            *(node["spec"].get("taints") or ()),
+            *[{"key": PREFIX + key, "effect": effect} for key, effect in TAINTS[visible]],
+        ]
+        spec = {"taints": taints, "unschedulable": visible == CORDONED or bool(node["spec"].get("unschedulable"))}
         free = {
-            name: f"{max(0, each)}m" if name == "cpu" else str(max(0, each))
-            for name, each in self._capacity.free[self.names[number]].items()
+            name: f"{max(0, amount)}m" if name == "cpu" else str(max(0, amount))
+            for name, amount in self._capacity.free[self.names[number]].items()
         }
         return ObjectInfo(node | {"kind": "Node", "spec": spec, "status": node["status"] | {"allocatable": free}})
 
@@ -185,19 +195,19 @@ def is_down(node: Json) -> bool:
 
 
 def words_in(value: Any) -> Iterator[str]:
-    """All keys and strings of a JSON value."""
+    """Yield all keys and strings of a JSON value."""
     if isinstance(value, str):
         yield value
     elif isinstance(value, dict):
         yield from value
         yield from words_in([*value.values()])
     elif isinstance(value, list):
-        for each in value:
-            yield from words_in(each)
+        for item in value:
+            yield from words_in(item)
 
 
 def _spans(values: Sequence[int]) -> Iterator[slice]:
-    """The runs of equal values."""
+    """Yield a slice for each run of equal values."""
     start = 0
     for _, run in groupby(values):
         stop = start + len([*run])
