@@ -107,5 +107,8 @@ def _list_controllers(replaces: Sequence[str]) -> list[str]:
 
 
 def _find_flags(command: Sequence[str]) -> set[str]:
-    """The components read an underscore in a flag as a hyphen (component-base, WordSepNormalizeFunc)."""
+    """Return the names of the flags in a command.
+
+    The components read an underscore in a flag as a hyphen (component-base, WordSepNormalizeFunc).
+    """
     return {word.partition("=")[0].replace("_", "-") for word in command if word.startswith("--")}

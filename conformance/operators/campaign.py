@@ -76,7 +76,7 @@ class Campaign(ABC):
 
     orders: tuple[Order, ...] = ORDERS
     timer_s = 0.0
-    """As in an OperatorTest."""
+    """The longest time for which the tested command delays its reaction to an event."""
 
     def __init__(self, plan: Plan, tester: Tester, options: Options, limits: Limits) -> None:
         self.plan = plan

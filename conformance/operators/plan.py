@@ -63,7 +63,7 @@ class Plan(NamedTuple):
     invariants: tuple[Invariant, ...]
     accepted: frozenset[str]
     replaces: tuple[str, ...] = ()
-    """As in an Operator."""
+    """The built-in components that the tested command stands in for."""
     hazards: Mapping[str, Hazard] = {}
     release: Release | None = None
 

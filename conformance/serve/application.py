@@ -138,7 +138,7 @@ class Application:
     async def _send_events(
         self, number: int, watch: OpenWatch, seconds: int, send_line: Callable[[bytes], Awaitable[None]], closed: Awaitable[None]
     ) -> None:
-        """Send the events of a watch until its time is over, the client has gone, or the server stops."""
+        """Send the events of a watch until its time is over, the client disconnects, or the server stops."""
         changed = asyncio.Event()
         loop = asyncio.get_running_loop()
         watch.notify = changed.set

@@ -112,7 +112,11 @@ class Handler:
         return number, response
 
     def begin(self, request: Request) -> tuple[int, Response | asyncio.Task[Response]]:
-        """As `handle`, with webhooks. If it has to wait for one, a task has the response. Only a running server can wait."""
+        """Start a request, and return its number and response.
+
+        Unlike `handle`, this calls webhooks. If it has to wait for one, a task has the response. Only a running server can
+        wait.
+        """
         try:
             asyncio.get_running_loop()
         except RuntimeError:
@@ -199,7 +203,7 @@ class Handler:
             self._has_failed.set()
 
     async def answer(self, request: Request) -> tuple[int, Response]:
-        """As `begin`. A request for a version that the store has not reached waits for it, but not for long."""
+        """Wait for the response to a request. One for a version that the store has not reached waits for it, but not for long."""
         number, response = await self._answered(request)
         if response.awaited_version and await self._reaches(response.awaited_version):
             return await self._answered(request)

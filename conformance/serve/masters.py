@@ -36,7 +36,9 @@ from kubeproof.impl.control_plane.connection import RemoteWatch
 
 
 class Options(NamedTuple):
-    """`port` is that of the first master; 0 is any free one. `out` and `complete_out` are as in server.py.
+    """The options of `kubeproof serve --masters`.
+
+    `port` is that of the first control-plane node; 0 is any free one. `out` and `complete_out` are as in server.py.
 
     `without` are components that run elsewhere, by the names of their leases.
     """
@@ -126,7 +128,7 @@ class Front:
 
 
 def serve(options: Options, ready: Callable[[Mapping[str, str], Path], None]) -> None:
-    """Serve until SIGTERM or Ctrl-C. `ready` is called with the URL of each master and the kubeconfig. Raises InvalidInput."""
+    """Serve until SIGTERM or Ctrl-C. `ready` gets the URL of each API server and the kubeconfig. Raises InvalidInput."""
     gc.set_threshold(*GARBAGE_THRESHOLDS)
     with ended_by_signals(), ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="kubeproof-")))

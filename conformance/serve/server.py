@@ -48,10 +48,10 @@ SEED_BITS = 53
 
 
 class Options(NamedTuple):
-    """`port` 0 is any free one. Without `data` the store is in memory.
+    """The options of `kubeproof serve`. `port` 0 is any free one. Without `data` the store is in memory.
 
     `out` is the file for a Run without confidential values, and `complete_out` for one with them. `components` returns what
-    runs beside the API server, given `root_ca`, `hashed` and `release`. `stand_in` responds to `logs` and `exec`.
+    runs with the API server, given `root_ca`, `hashed` and `release`. `stand_in` responds to `logs` and `exec`.
     `manifests` are applied before the server is ready.
     """
 

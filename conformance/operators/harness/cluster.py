@@ -135,7 +135,7 @@ class Cluster:
         self.wall = WallClock()
         self.writes: list[RecordedWrite] = []
         self.on_write: Callable[[Key], None] = lambda _: None
-        """It is told of each recorded write, before any client can observe it."""
+        """A callback for each recorded write, before any client can observe it."""
         self.locks: dict[Key, Object] = {}
         self.versions: list[int] = []
         """The revision of the store after each write."""

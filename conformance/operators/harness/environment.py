@@ -29,7 +29,7 @@ PLACEHOLDER = re.compile(r"\{(kubeconfig|port|webhook_port|certificates|replica|
 OTHER_CLUSTERS = re.compile(r"KUBECONFIG|KUBERNETES_.*|KUBE_(?!FEATURE_).*|K8S_AUTH_.*|HELM_KUBE.*")
 """The caller's variables with which client-go, fabric8, Terraform, Ansible or Helm would find another cluster."""
 IN_CLUSTER = re.compile(r"KUBERNETES_(MASTER|SERVICE_HOST|SERVICE_PORT.*)")
-"""Those that not even a plan may set."""
+"""The variables that not even a plan may set."""
 PROXY = re.compile(r"(HTTPS?|ALL)_PROXY", re.IGNORECASE)
 CERTIFICATES = Path("k8s-webhook-server", "serving-certs")
 """Where controller-runtime looks for the certificate of its webhooks, below the folder for temporary files."""

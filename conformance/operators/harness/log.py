@@ -34,7 +34,7 @@ class Log:
         self.title = title
         """The name of the tested command in messages."""
         self.rests: dict[tuple[int, int], None] = {}
-        """As in a Record."""
+        """The step and the number of writes at each moment of rest, as in `Record.rests`."""
         self.observed: set[tuple[int, str]] = set()
         self.warnings: dict[str, None] = {}
         self.silences_s: list[float] = []
@@ -72,7 +72,7 @@ class Log:
             self._entries.append((self._count, entry))
 
     def warn(self, text: str) -> None:
-        """Note something that the cluster has left out."""
+        """Note something that the cluster has omitted."""
         self.warnings[text.removeprefix("warning: ")] = None
 
     def operator_writes(self) -> int:

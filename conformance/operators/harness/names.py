@@ -29,7 +29,7 @@ NO_SUCH_NAME = 3
 TO_QUESTION = 0xC000 | HEADER.size
 """A name that refers to the one in the question."""
 ANSWERS_MAX = 16
-"""So many fit into a datagram of 512 bytes."""
+"""The number of records that fit into a datagram of 512 bytes."""
 
 
 def write_resolver(folder: Path, namespace: str) -> dict[str, Path]:

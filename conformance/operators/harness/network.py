@@ -99,7 +99,7 @@ class Network:
         variables = inherit(has_own_network=True) | dict(operator.environment)
         self.stubs = stubs
         self.failure: InvalidInput | None = None
-        """Why the test cannot go on."""
+        """Why the test cannot continue."""
         self._objects = objects
         self._resolver = names.write_resolver(folder, operator.namespace)
         self._in_cluster = [stub for stub in given if not stub.is_outside]

@@ -142,10 +142,10 @@ class Record(NamedTuple):
     listeners: tuple[tuple[str, int], ...] = ()
     """The addresses and ports on which it listened, if the test has no faults."""
     fixed_ports: tuple[int, ...] = ()
-    """Those of these ports that every replica would take. Tests of such an operator cannot run at the same time."""
+    """The ports among them that every replica would take. Tests of such an operator cannot run at the same time."""
     webhook_calls: int = 0
     warnings: tuple[str, ...] = ()
-    """What the cluster has left out: webhooks that were not called, and fields that the reference only stores."""
+    """What the cluster has omitted: webhooks that were not called, and fields that the reference only stores."""
     longest_silence_s: float = 0.0
     """The longest time for which the operator was idle before a write: its slowest timer that was observed."""
     total_silence_s: float = 0.0
@@ -157,7 +157,7 @@ class Record(NamedTuple):
     checked_rules: frozenset[str] = frozenset()
     """The rules of Kubernetes that a write could have violated."""
     unchecked_rules: Mapping[str, str] = {}
-    """Those that could not check a write, each with the reason."""
+    """The rules that could not check a write, each with the reason."""
     violated_rules: Mapping[str, RuleViolation] = {}
     title: str = THE_OPERATOR
     """The name of the tested command in messages."""

@@ -28,7 +28,10 @@ RATE = "--node-eviction-rate"
 
 
 class Replacement:
-    """`names` are those of the replaced components, and of all their controllers as `--controllers` has them."""
+    """The built-in components that the tested command replaces.
+
+    `names` are those of the replaced components, and of all their controllers as `--controllers` has them.
+    """
 
     def __init__(self, operator: Operator) -> None:
         controllers = {flag_name for name in operator.replaces for flag_name in find_flag_names(name)}

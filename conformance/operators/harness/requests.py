@@ -21,7 +21,10 @@ CHANGING = ("update", "patch", "delete")
 
 
 class Requests:
-    """`recorded` has the requests about objects, also those that change nothing. Watches are omitted."""
+    """Names and records the leader's requests.
+
+    `recorded` has the requests about objects, also those that change nothing. Watches are omitted.
+    """
 
     def __init__(self, cluster: Cluster, points: Points, steps: Sequence[Step]) -> None:
         self._cluster = cluster

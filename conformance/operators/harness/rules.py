@@ -54,7 +54,7 @@ SKEW_S = 2.0
 
 
 class Rules:
-    """`violated` has the first violation of each rule. The cluster keeps `step` up to date."""
+    """The monitor of one test. `violated` has the first violation of each rule. The cluster keeps `step` up to date."""
 
     def __init__(
         self, replacement: Replacement, cloud: Cloud, machines: Sequence[Machine], creations: Iterable[Write], wall: WallClock
@@ -71,7 +71,7 @@ class Rules:
         self._replacement = replacement
         self._converged = {id_ for id_, names in ESTABLISHED_BY.items() if replacement.names.intersection(names)}
         self._requests: list[Request] = []
-        """Those of the replaced controllers whose writes the history still has."""
+        """The requests of the replaced controllers whose writes the history still has."""
         self._settled = self.history.count
         self._drift_s = 0.0
 

@@ -48,7 +48,7 @@ class Origin(NamedTuple):
 
 
 ORIGIN: ContextVar[Origin | None] = ContextVar("origin", default=None)
-"""That of the request that runs. A request that waits for a webhook takes it along into its task."""
+"""The origin of the current request. A request that waits for a webhook takes it along into its task."""
 
 
 class _LeaderChanged(ApiError, StoreError):

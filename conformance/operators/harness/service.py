@@ -44,7 +44,10 @@ class Outcome:
 
 
 class Service:
-    """`token` is that of the service account, or "". `is_applied` tells by its index whether a fault lets its write happen."""
+    """Serves the requests of all replicas in one test.
+
+    `token` is that of the service account, or "". `is_applied` tells by its index whether a fault lets its write happen.
+    """
 
     def __init__(self, cluster: Cluster, points: Points, token: str, is_applied: Callable[[int], bool]) -> None:
         self._cluster = cluster

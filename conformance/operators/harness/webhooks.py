@@ -22,13 +22,16 @@ from kubeproof.impl.apiserver.strategy import Object
 from kubeproof.impl.apiserver.webhook_calls import Call, Result
 
 DEFAULT_PORT = 9443
-"""That of controller-runtime."""
+"""The default port for webhooks in controller-runtime."""
 CONFIGURATIONS = ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration")
 NOT_CALLED = 'the webhook "{}" was not called: the operator listens neither on {{webhook_port}} nor on 9443'
 
 
 class OperatorWebhooks(WebhookClient):
-    """`leader` returns the newest replica. `warn` is told of webhooks that are skipped since the operator serves none."""
+    """A webhook client that calls only the operator.
+
+    `leader` returns the latest replica. `warn` is told of webhooks that are skipped since the operator serves none.
+    """
 
     def __init__(self, cluster: Cluster, leader: Callable[[], Replica], warn: Callable[[str], None]) -> None:
         self._urls: dict[str, str] = {}

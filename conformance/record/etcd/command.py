@@ -20,7 +20,7 @@ from kubeproof.conformance.record.output import CannotBeWritten, open_output
 
 
 class CannotBeRecorded(Exception):
-    """The recording has failed; the message is one line for people."""
+    """The recording has failed. The message is one line for the user."""
 
 
 class Recorded(NamedTuple):

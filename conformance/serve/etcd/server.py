@@ -37,13 +37,15 @@ if TYPE_CHECKING:  # otherwise one member would wait for the code of a whole clu
 CLOSING_S = 1
 
 Ready = Callable[[Sequence[str]], None]
-"""Is called with the URLs of the members."""
+"""A callback that gets the URLs of the members."""
 
 
 class Options(NamedTuple):
-    """`port` is that of the first member; 0 is any free one. Without `out` nothing is recorded. `bugs` are names of switches.
+    """The options of `kubeproof serve --etcd`.
 
-    With a plan, its masters are members of a simulated cluster.
+    `port` is that of the first member; 0 is any free one. Without `out` nothing is recorded. `bugs` are names of switches.
+
+    With a plan, the store is a simulated cluster with `plan.masters` members.
     """
 
     address: str = "127.0.0.1"

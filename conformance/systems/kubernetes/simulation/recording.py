@@ -32,7 +32,7 @@ class Recording:
         """Without `is_judged`, the trace is not kept in memory, since that of `kubeproof serve` can be long."""
         self.requests = 0
         self.has_ended = False
-        """Whether the Run is complete. The cluster may go on, until its periodic controllers have converged, too."""
+        """Whether the Run is complete. The cluster may keep running until its periodic controllers have converged, too."""
         self.proposed: Callable[[Call, TxnRequest], None] = lambda *_: None
         self.judge_answer: Callable[[Call, Response], object] = lambda *_: None
         self._world = world

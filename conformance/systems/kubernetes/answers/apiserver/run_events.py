@@ -54,13 +54,13 @@ class RequestArgs(_Strict, kw_only=True):
 
 
 class Request(_Event, kw_only=True, tag="request"):
-    """A client sends a request. It is answered before the next one, unless it waits for webhooks."""
+    """A client sends a request. It gets its response before the next one, unless it waits for webhooks."""
 
     args: RequestArgs
 
 
 class ResponseArgs(_Strict, kw_only=True):
-    """A body that is very large, or that of a watch, is left out."""
+    """A body that is very large, or that of a watch, is omitted."""
 
     number: Natural
     code: int
@@ -68,7 +68,7 @@ class ResponseArgs(_Strict, kw_only=True):
 
 
 class Response(_Event, kw_only=True, tag="response"):
-    """The server answers a request."""
+    """The server responds to a request."""
 
     args: ResponseArgs
 
@@ -89,7 +89,7 @@ class WatchEvent(_Event, kw_only=True, tag="event"):
 
 
 class WebhookRequestArgs(_Strict, kw_only=True):
-    """`number` is that of the request, or of the watch, that waits. A body that is very large is left out."""
+    """`number` is that of the request, or of the watch, that waits. A body that is very large is omitted."""
 
     number: Natural
     webhook: str
