@@ -57,25 +57,26 @@ def judge_recordings(
     `jobs` processes, and then checked by two.
     """
     settings = Settings(rules_for_logs() if rules is None else rules, cache_lag_s, scheduler_profiles)
-    judge = Judge([*map(_rule_for, invariants)], settings)
+    checker = Judge([*map(_rule_for, invariants)], settings)
     components = ComponentLogs()
     sources = [found for path, chunks in recordings if (found := source(path, chunks, components, limits))]
     files = Sources(sources, components)
     try:
         if [file.reader for file in sources] == [StreamReader]:
-            _follow(judge, files)
+            _follow(checker, files)
         else:
             with without_collector():
-                _take_all(judge, files, jobs, limits)
+                _take_all(checker, files, jobs, limits)
     except Malformed as error:
         raise InvalidInput(*files.place(error.place), str(error)) from error
-    result = with_invariants(judged(judge, files, components), judge, files, [invariant.name for invariant in invariants])
+    result = with_invariants(judged(checker, files, components), checker, files, [invariant.name for invariant in invariants])
     return result._replace(files=[*(file.path for file in sources), *components.paths])
 
 
 def _rule_for(invariant: Invariant) -> Callable[[Shared], Rule]:
-    """Return the factory of the rule for a user's invariant. Its import is deferred, since CEL and the API's kinds load
-    slowly.
+    """Return the factory of the rule for a user's invariant.
+
+    Its import is deferred, since CEL and the API's kinds load slowly.
     """
     from kubeproof.conformance.systems.kubernetes.logs.rules.invariants import UsersInvariant
 
@@ -84,27 +85,27 @@ def _rule_for(invariant: Invariant) -> Callable[[Shared], Rule]:
     return partial(UsersInvariant, invariant)
 
 
-def _take_all(judge: Judge, files: Sources, jobs: int, limits: Limits) -> None:
+def _take_all(checker: Judge, files: Sources, jobs: int, limits: Limits) -> None:
     """Check all facts in the order of their versions."""
-    facts = Sorted(Ordered("at", IN_MEMORY), Ordered("ended"), judge.context.renewals)
-    files.read(judge.context, facts, jobs, limits)
-    judge.begin(chain.from_iterable(facts.timed))
+    facts = Sorted(Ordered("at", IN_MEMORY), Ordered("ended"), checker.context.renewals)
+    files.read(checker.context, facts, jobs, limits)
+    checker.begin(chain.from_iterable(facts.timed))
     versioned = chain.from_iterable(facts.versioned)
     is_long = jobs > 1 and files.events > FEW_EVENTS
-    with judge.controllers.use_worker(limits.check) if is_long else nullcontext():
+    with checker.controllers.use_worker(limits.check) if is_long else nullcontext():
         while block := list(islice(versioned, STEP)):
             limits.check()
-            judge.take(block)
-        judge.end()
+            checker.take(block)
+        checker.end()
 
 
-def _follow(judge: Judge, files: Sources) -> None:
+def _follow(checker: Judge, files: Sources) -> None:
     """Check a single watch, which may still be live, up to the first violation."""
-    with closing(files.follow(judge.context)) as blocks:
+    with closing(files.follow(checker.context)) as blocks:
         for facts in blocks:
             for fact in facts:
                 if isinstance(fact, Sighting):
-                    judge.follow(fact)
-            if any(judge.findings.found.values()):
+                    checker.follow(fact)
+            if any(checker.findings.found.values()):
                 break
-    judge.end()
+    checker.end()

@@ -81,7 +81,7 @@ def judged(checker: Judge, files: Sources, components: ComponentLogs) -> Judged:
 
 
 def with_invariants(result: Judged, checker: Judge, files: Sources, names: Sequence[str]) -> Judged:
-    """Add the verdicts on users' invariants. One that could not be checked is `unknown`, since the user has asked for it."""
+    """Add the verdicts on users' invariants. One that could not be checked is `unknown`, since the user has requested it."""
     findings = checker.findings
     verdicts = {}
     violations = []

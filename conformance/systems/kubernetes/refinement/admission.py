@@ -110,6 +110,7 @@ class Admission(OfStore):
             self._holders |= dict.fromkeys(needed.values(), uid(write.value))
 
     def explain(self, write: Write) -> Iterator[Proposal]:
+        """Map a write to admissions, reservations and releases of slots, and then to the change of the object itself."""
         written = uid(write.value)
         server = {"s": self._server}
         holders = {slot: self._holders[write.revision, slot] for slot in _gained(write)}

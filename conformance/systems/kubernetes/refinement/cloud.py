@@ -154,7 +154,8 @@ class Cloud(OfStore):
         cloud: Any = kept[0] if kept else cast(Managing, busy.before).outside
         meant = self._find_meant(_name_in(deletion), json.loads(deletion.body or "{}"))
         versions = [version for version in self.versions("nodes") if uid(version) == meant]
-        provider_id = max(at(each, "spec", "providerID") or "" for each in versions)  # It cannot be changed once it is set.
+        # The providerID cannot be changed once it is set.
+        provider_id = max(at(version, "spec", "providerID") or "" for version in versions)
         if InstanceExists(_name_in(deletion), provider_id).read(cloud.resources) is None:
             return STUTTER
         return Explained.of({Partly(spec.gone): [(meant, False)]}, [("look_up", {"c": CONTROLLER, "i": meant})], {})

@@ -226,8 +226,9 @@ class Surge(Abstraction):
         return [(holder, place) for place, holder in self._holders.items() if holder]
 
     def _place_of(self, holder: str) -> int:
-        """Return a place of a holder, or a free one for "". If there is none, return a wrong one for the specification to
-        reject.
+        """Return a place of a holder, or a free one for "".
+
+        If there is none, return a wrong one for the specification to reject.
         """
         return next((place for place, found in self._holders.items() if found == holder), min(self._holders, default=0))
 

@@ -76,8 +76,9 @@ def _usage(value: Object, metric: str) -> Fraction | None:
 
 
 def _request(pod: Object, metric: str, container: str | None) -> Fraction:
-    """Return the resource request of the named container. Without a name, return the pod-level request, or else the sum over
-    all containers.
+    """Return the resource request of the named container.
+
+    Without a name, return the pod-level request, or else the sum over all containers.
     """
     parts = [part for part in pod["spec"]["containers"] if container in (None, part["name"])]
     if container is None and at(pod, "spec", "resources", "requests", metric):

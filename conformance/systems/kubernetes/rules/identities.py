@@ -465,7 +465,7 @@ def daemons_stay_available(write: Write, history: History) -> Finding:
     cached = [version for version in history.versions("pods", uid(pod)) if version is not write.new]
 
     def check(daemon_set: Object, state: Objects) -> Finding:
-        was_always_available = all(is_available(it, daemon_set, history.now - history.skew_s) for it in cached)
+        was_always_available = all(is_available(version, daemon_set, history.now - history.skew_s) for version in cached)
         if not was_always_available or not _may_stay(pod, daemon_set, state):
             return True
         served = {target(other) for other in others if is_available(other, daemon_set, history.now + history.skew_s)}

@@ -525,8 +525,10 @@ def victims_make_way(write: Write, history: History) -> Finding:
 
 
 def _needs(pod: Object, victim: Object, node: Object, state: Objects, now: Objects) -> bool:
-    """Whether a pod fits on a node without its pods of lower priority, the victim among them, but does not fit yet without
-    those that are already deleted.
+    """Whether a pod needs a victim's capacity.
+
+    That is so if it fits without the node's pods of lower priority, the victim among them, but not yet without those that are
+    already deleted.
     """
     lower = [other for other in Cache(state, state).find_neighbours(pod, node) if _may_preempt(pod, other)]
     others = [other for other in lower if uid(other) != uid(victim)]

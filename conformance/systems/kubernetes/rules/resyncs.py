@@ -39,7 +39,10 @@ def _find_latest(history: History, *kinds: str) -> Write | None:
 
 
 def _recounts_replicas(write: Write, history: History) -> bool:
-    """Only pods and budgets wake a budget, not the workloads whose replicas it counts (disruption/disruption.go)."""
+    """Whether a budget catches up with a change of its workload.
+
+    Only pods and budgets wake a budget, not the workloads whose replicas it counts (disruption/disruption.go).
+    """
     latest = _find_latest(history, "pods", *WORKLOADS.values())
     reasons = [condition(budget, "DisruptionAllowed").get("reason") for budget in (write.old, write.new)]
     is_recount = _changes_status(write, "expectedPods") or reasons.count("SyncFailed") == 1
@@ -47,13 +50,19 @@ def _recounts_replicas(write: Write, history: History) -> bool:
 
 
 def _recounts_nodes(write: Write, _history: History) -> bool:
-    """A node wakes a DaemonSet only if a pod must come or go, and never by its deletion (daemon/daemon_controller.go)."""
+    """Whether the status of a DaemonSet catches up with a change of its nodes.
+
+    A node wakes a DaemonSet only if a pod must come or go, and never by its deletion (daemon/daemon_controller.go).
+    """
     is_observed = not _changes_status(write, "observedGeneration")
     return write.kind == "daemonsets" and is_observed and _changes_status(write, "desiredNumberScheduled")
 
 
 def _repairs_unwatched(write: Write, history: History) -> bool:
-    """No claim or revision wakes a StatefulSet, so it stays a pod short after a stale claim (statefulset/stateful_set.go)."""
+    """Whether a StatefulSet repairs a claim or a revision that another actor has changed.
+
+    Neither wakes a StatefulSet, so it stays a pod short after a stale claim (statefulset/stateful_set.go).
+    """
     if write.kind == "controllerrevisions":
         latest = _find_latest(history, write.kind)
     elif write.kind == "persistentvolumeclaims":
@@ -65,7 +74,10 @@ def _repairs_unwatched(write: Write, history: History) -> bool:
 
 
 def _releases_garbage(write: Write, history: History) -> bool:
-    """After a restart, the pod of a deleted Job keeps its finalizer until it is deleted, too (job/job_controller.go, addPod)."""
+    """Whether the Job controller writes a pod whose Job is deleted.
+
+    After a restart, such a pod keeps its finalizer until it is deleted, too (job/job_controller.go, addPod).
+    """
     owner = controller(write.old)
     return write.kind == "pods" and bool(owner) and not is_deleted(write.old) and not history.objects.with_uid("jobs", owner)
 

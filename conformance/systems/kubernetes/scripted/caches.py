@@ -20,7 +20,7 @@ DEPLOYMENT_CONTROLLER = "deployment-controller"
 
 
 class Cached(NamedTuple):
-    """The state of kube-controller-manager after so many `writes`. Its controllers share their informers."""
+    """The state of kube-controller-manager after that many `writes`. Its controllers share their informers."""
 
     writes: int
     deployments: list[Object]

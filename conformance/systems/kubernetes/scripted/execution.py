@@ -94,7 +94,7 @@ class Step(NamedTuple):
     violation: str = ""
     """What a violated rule has expected, and what it got."""
     cached: Cached | None = None
-    """During a turn of kube-controller-manager, this is from its beginning: a key that is being processed is still queued."""
+    """During a turn of kube-controller-manager, this is from its start: a key that is being processed is still queued."""
 
     @property
     def sentence(self) -> str:

@@ -26,7 +26,7 @@ FAULTS = "faults"
 
 
 class Position(NamedTuple):
-    """The state after so many steps of the execution with these faults, with the rules that the last step kept and violated."""
+    """The state after some steps of the execution with these faults, with the rules that the last step kept and violated."""
 
     faults: tuple[Fault, ...] = ()
     steps: int = 0
@@ -105,7 +105,7 @@ def model(
     fixed: bool = False,
     release: Release = MIXED,
 ) -> Model:
-    """Build the model of a script. An execution has at most so many `faults`, of the kinds that are switched on.
+    """Build the model of a script. An execution has at most that many `faults`, of the kinds that are enabled.
 
     A script with hazards can be `fixed`: its processes are then better than the release, and must avoid the hazards.
     """

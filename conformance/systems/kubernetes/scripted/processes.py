@@ -1,4 +1,4 @@
-"""Builds the components of impl/ that a script asks for: controller managers, the scheduler and kubelets.
+"""Builds the components of impl/ that a script needs: controller managers, the scheduler and kubelets.
 
 It returns a start function for each instead of a running process, because execution.py starts a component afresh after each
 injected crash.

@@ -42,7 +42,7 @@ from kubeproof.impl.scheduler.queue import QueueState
 from kubeproof.impl.scheduler.scheduler import Scheduler
 
 HORIZON_S = 3600
-"""A key without a timer must have nothing to do for so long. All deadlines in scripts are shorter."""
+"""A key without a timer must have nothing to do for this long. All deadlines in scripts are shorter."""
 SLACK_S = 1.5
 """A timer may come so much after the change that it is for: controllers batch events, and round deadlines up, by a second."""
 PASSES = 3

@@ -1,5 +1,4 @@
-"""Generates random walks for scripts: long seeded sequences of user actions, which reach combinations that nobody has written
-down.
+"""Generates random walks for scripts: long seeded sequences of user actions that reach unforeseen combinations.
 
 A `Move` picks a request that fits the current state, such as "some running pod fails". `walk` strings random moves together
 into rounds, each with an optional fault and a final convergence. The seeds are fixed, so a walk is as reproducible as any other

@@ -64,7 +64,7 @@ class Clock:
     responses: list[Request] = field(default_factory=list)
     """Ascending by version and by end: each is the first to end of those with its version or a later one."""
     writes: list[Request] = field(default_factory=list)
-    """Ascending by version and by start: each is the last to begin of those with its version or an earlier one."""
+    """Ascending by version and by start: each is the last to start of those with its version or an earlier one."""
 
 
 class Window(NamedTuple):
@@ -153,7 +153,7 @@ class Clocks:
         return clock.writes[-1] if clock.is_one else None
 
     def has_write_since(self, request: Request) -> bool:
-        """Whether one of the writes taken so far began after a request did, by its clock."""
+        """Whether one of the writes taken so far started after a request did, by its clock."""
         writes = self.all[request.clock].writes
         return bool(writes) and writes[-1].began >= request.began
 
@@ -181,7 +181,7 @@ class Clocks:
         return CLOCKS_DIFFER_S + self.shown_s
 
     def precedes(self, first: Request, second: Request, *, is_trusting: bool = False) -> bool:
-        """Whether the first request certainly ended before the second one began."""
+        """Whether the first request certainly ended before the second one started."""
         return second.began - first.ended > self.margin(first.clock, second.clock, is_trusting=is_trusting)
 
     def window(self, request: Request, *, is_trusting: bool = False) -> Window:

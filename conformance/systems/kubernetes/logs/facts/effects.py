@@ -148,8 +148,9 @@ def _overlap(one: Path, other: Path) -> bool:
 
 
 def _mutated_paths(annotations: bytes) -> Iterator[Path]:
-    """Yield the paths that webhooks have changed: the root, unless their patch is logged (Kubernetes, "Dynamic admission
-    control").
+    """Yield the paths that webhooks have changed.
+
+    That is the root, unless their patch is logged (Kubernetes, "Dynamic admission control").
     """
     for call in _MUTATED.findall(annotations):
         patch = msgspec.json.decode(annotations, type=dict[str, Any]).get(f"patch.webhook.admission.k8s.io/{call.decode()}", "")

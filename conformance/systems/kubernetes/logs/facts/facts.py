@@ -116,7 +116,7 @@ class Page(Struct, array_like=True, gc=False, frozen=True):
 class Listing(Struct, array_like=True, gc=False, tag=1):
     """A list at a revision, with the name and version of each item; None if the line does not have them.
 
-    `request` is given if it asked for the latest state. Otherwise it may have asked for revisions from `oldest` to `newest`.
+    `request` is given if it requested the latest state. Otherwise it may have requested revisions from `oldest` to `newest`.
     """
 
     at: int
@@ -130,7 +130,7 @@ class Listing(Struct, array_like=True, gc=False, tag=1):
     count: int | None = None
     """The number of items, where the line has only that."""
     stream: int = NO_STREAM
-    """The stream that begins with it, and has its namespace."""
+    """The stream that starts with it, and has its namespace."""
     page: Page | None = None
 
 

@@ -254,8 +254,9 @@ class Findings:
             found.append(Finding(reason, evidence, is_certain))
 
     def suspected(self, id_: str, reason: str, *evidence: tuple[int, str], is_proven: Callable[[], bool], lacks: str) -> None:
-        """Record a violation that later lines may prove. If none does, the property is unchecked, and `lacks` says what is
-        missing.
+        """Record a violation that later lines may prove.
+
+        If none does, the property is unchecked, and `lacks` says what is missing.
         """
         if is_proven():
             self.violated(id_, reason, *evidence)

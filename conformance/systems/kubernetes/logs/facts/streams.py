@@ -62,14 +62,14 @@ class Stream:
         self.leg_ends: list[int] = []
         self.silent_since: float | None = None
         self.overdue: Delivered | None = None
-        """What other watches of its server had delivered long before it was closed; version 0 if it was not silent."""
+        """What other watches of its server had delivered long before it was closed; version 0 if it did not stall."""
         self.begin = self.latest = self.bookmarked = self.resumed = 0
         self.bookmark_place = self.latest_place = 0
         self.is_listed = False
         self.is_initial = True
         """Whether no line is missing since a watch started without a version."""
         self.is_sorted = False
-        """Whether all events are in order from now on. A watch may begin with the present objects, in any order."""
+        """Whether all events are in order from now on. A watch may start with the present objects, in any order."""
 
     @property
     def namespace(self) -> str:

@@ -129,7 +129,7 @@ def _identify(value: Object) -> tuple[str, str]:
 class Completeness:
     """The revisions between which audit logs are taken to have every request, until an object changes without one.
 
-    The logs of several API servers begin and end at different times. A gap outside their common time tells nothing about that.
+    The logs of several API servers start and end at different times. A gap outside their common time tells nothing about that.
     """
 
     def __init__(self, clocks: Clocks, store: RecordedStore) -> None:

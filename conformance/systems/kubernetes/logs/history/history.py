@@ -84,7 +84,7 @@ class Version(Struct, gc=False, eq=False):
     rival: Request | None = None
     """A write that may have made this version instead, as a deletion does if `write` is a patch that has changed nothing."""
     read: Request | None = None
-    """Of the reads of the latest state that returned this version, the one that began last."""
+    """Of the reads of the latest state that returned this version, the one that started last."""
     listed: Sighting | None = None
     """The sighting that has it at the latest revision."""
     witness: Sighting | None = None

@@ -58,9 +58,7 @@ class Sequencer:
         """The revisions of the two versions between which responses are being placed."""
 
     def pass_write(self, request: Request) -> None:
-        """Advance the time by a request that has certainly made the next version, and release the versions that are old
-        enough.
-        """
+        """Advance the time by a request that has certainly made the next version, and release old enough versions."""
         # A patch that changes nothing returns an old version, and a watch has no times. This request bounds both.
         while self.untimed:
             waiting = self.untimed.pop()

@@ -38,7 +38,7 @@ LAG_S = 5.0
 LONGEST_LAG_S = 60.0
 """The lag that is assumed after a disturbance. A reflector backs off for up to 60 s (client-go, reflector.go)."""
 RENEWAL_S = 4.0
-"""A leader renews its Lease every 2 s. One that has not for so long is paused or cut off, and so are its informers."""
+"""A leader renews its Lease every 2 s. One that has not for this long is paused or cut off, and so are its informers."""
 SKEW_S = 0.1
 """Clocks that differ by more do not tell the order of writes without versions."""
 SIMULATED = Flags(scheduler_names=("default-scheduler", "second-scheduler"))
@@ -82,9 +82,7 @@ class Suspect(NamedTuple):
 
 @dataclass(slots=True)
 class Tally:
-    """The results of one rule: the revisions of the `first` and `last` write that it has checked, and why it has `skipped`
-    others.
-    """
+    """The results of one rule: the revisions of the `first` and `last` checked write, and why others were `skipped`."""
 
     kinds: set[str] = field(default_factory=set)
     first: int = 0
@@ -158,6 +156,7 @@ class Tallies:
                 self._check_rule(rule, write._replace(actor=actor), place, write.actor)
 
     def _check_rule(self, rule: Rule, write: Write, place: int, known_actor: str) -> None:
+        """Run one rule on a write. A failure becomes a suspect, unless something that the logs lack may explain it."""
         tally = self._tallies[rule.id]
         self._store.consulted = tally.kinds
         try:

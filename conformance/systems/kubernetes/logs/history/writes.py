@@ -127,6 +127,7 @@ class Writes:
                     self.deleting_until = max(self.deleting_until, outcome.ended)
 
     def _add_version(self, version: Changed, request: facts.Request | None) -> None:
+        """Add a version as a creation, as a change of a known object, or as the first sighting of an older object."""
         kind = version.resource
         key = _key(version.name)
         old = None
@@ -185,7 +186,7 @@ class Writes:
             self._add(kind, old, new, outcome.request, version.place, version.at, outcome.result != facts.UNKNOWN)
             return
         if not version.is_watched and not _is_explained(version, request, old, new, is_inferred=inferred is not None):
-            if version_of(old["metadata"].get("resourceVersion", "")) < self._begin:  # it may have changed before the logs begin
+            if version_of(old["metadata"].get("resourceVersion", "")) < self._begin:  # it may have changed before the logs start
                 self._store.doubt(kind, _key(name), self._history.count + 1)
             else:
                 self._note_gap(kind, _key(name))
@@ -195,8 +196,9 @@ class Writes:
             self._add(kind, old, new, request, version.place, version.at)
 
     def _add_without_content(self, version: Changed, request: facts.Request | None, old: Object | None) -> None:
-        """Handle a version from etcd's events or a reduced object, which only says that something changed. A response may say
-        what.
+        """Handle a version from etcd's events or a reduced object, which only says that something changed.
+
+        A response may say what.
         """
         kind = version.resource
         key = _key(version.name)
@@ -237,6 +239,7 @@ class Writes:
         revision: int = 0,
         is_acknowledged: bool = True,
     ) -> None:
+        """Append a write to the history, and check it unless the object's previous version is unknown."""
         history = self._history
         store = self._store
         if request is None:

@@ -41,8 +41,9 @@ def draw_campaigns(cluster: Cluster, timeline: Timeline) -> None:
 
 
 def _draw_jumps(name: str, entries: Iterable[Entry], won: Collection[int], timeline: Timeline) -> None:
-    """Mark where a member jumps to a term without a leader. A peer whose campaigns fail gets far ahead, and pulls others
-    along.
+    """Mark where a member jumps to a term without a leader.
+
+    A peer whose campaigns fail gets far ahead, and pulls others along.
     """
     for earlier, later in pairwise(entry for entry in entries if entry.term):
         is_jump = (later.term or 0) > (earlier.term or 0) + 1

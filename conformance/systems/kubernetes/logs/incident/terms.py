@@ -19,7 +19,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.raft import Witness, witnesses
 
 LATE_S = 1.5
-"""A leader that steps down so long after its successor was elected did not hear of it in time. Some logs have whole seconds."""
+"""A leader that steps down this long after its successor was elected did not hear of it in time. Some logs have whole seconds."""
 ELECTION_S = 30.0
 """A connection that broke longer before an election is not its cause."""
 
@@ -47,8 +47,9 @@ def draw_cluster(cluster: Cluster, timeline: Timeline) -> None:
 
 
 def _draw_losses(cluster: Cluster, entries: Entries, timeline: Timeline) -> None:
-    """Mark the members that lose their leader. This is for before the first election and after the last, where no gap is
-    drawn.
+    """Mark the members that lose their leader.
+
+    This is for before the first election and after the last, where no gap is drawn.
     """
     for member, entry in entries:
         if entry.kind is Kind.LOSES and entry.other != member:

@@ -248,6 +248,7 @@ def _named(reference: _Reference, resource: str) -> str:
 
 
 def _failed(event: AuditEvent, reference: _Reference, status: _Status, request: Request, resource: str) -> Sequence[Fact]:
+    """Return the Outcome of a failed request, if it says something about one object."""
     verb = request.verb
     subresource = reference.subresource
     result = failure(

@@ -42,7 +42,7 @@ _encode = msgspec.json.Encoder().encode
 
 
 def is_export(start: bytes) -> bool:
-    """Whether a file that begins like this has audit events, but not one on each line."""
+    """Whether a file that starts like this has audit events, but not one on each line."""
     start = start.lstrip()
     found = _IS_AUDIT.search(start)
     if found is None or not start.startswith((b"{", b"[")) or start.startswith(b'{"log":'):  # Docker splits long lines
@@ -60,7 +60,7 @@ class Boundary(NamedTuple):
     opening: bytes
 
     def find_last(self, chunk: bytes) -> int:
-        """Guess where the last record begins in a chunk. Only reading the text before it can confirm that."""
+        """Guess where the last record starts in a chunk. Only reading the text before it can confirm that."""
         found = chunk.rfind(self.gap + self.opening)
         return found + len(self.gap) if found >= 0 else len(chunk)
 
@@ -208,7 +208,7 @@ class Export:
                     self._here()
                     raise Incomplete from None
                 continue
-            if end < len(self._text) or not self._read():  # a number may go on
+            if end < len(self._text) or not self._read():  # a number may continue
                 self._at = end
                 return value
 

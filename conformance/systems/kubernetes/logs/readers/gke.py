@@ -44,7 +44,7 @@ def audit_event_of(entry: dict[str, Any]) -> dict[str, Any] | None:
     event = {
         "stage": "ResponseComplete",
         "verb": verb,
-        # Nor is it logged whether a get has asked for the latest version.
+        # Nor is it logged whether a get has requested the latest version.
         "requestURI": f"/{path}?resourceVersion=0" if verb == "get" else f"/{path}",
         "user": {"username": (payload.get("authenticationInfo") or {}).get("principalEmail", "")},
         "sourceIPs": [caller.get("callerIp", "")],

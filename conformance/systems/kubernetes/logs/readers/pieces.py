@@ -44,7 +44,7 @@ def read_piece(piece: Piece) -> Iterator[bytes]:
 
 @contextmanager
 def open_ranges(path: str, start: bytes) -> Iterator[list[Range]]:
-    """Split a file whose text begins with `start`. There are no ranges if its bytes are not that text, as in a compressed one."""
+    """Split a file whose text starts with `start`. There are no ranges if its bytes are not that text, as in a compressed one."""
     if path == "-" or not os.path.isfile(path):
         yield []
         return

@@ -24,7 +24,7 @@ from kubeproof.conformance.systems.kubernetes.objects.writes import actor_of
 CLOCKS = 16
 """A log whose time jumps back more often than this counts as unordered."""
 RESTART_S = 1.0
-"""An API server that restarts writes nothing for at least so long."""
+"""An API server that restarts writes nothing for at least this long."""
 ACTORS = 50_000
 """The cache of senders is bounded, since tokens rotate and their number grows with the log."""
 SERVER = "system:apiserver"
@@ -59,8 +59,9 @@ class Servers:
         self._begin_clock()
 
     def pass_time(self, ended: float) -> None:
-        """Take the time of the next line. A pause may be a restart, a small step back is disorder, and a large one another
-        machine.
+        """Take the time of the next line.
+
+        A pause may be a restart, a small step back is disorder, and a large one another machine.
         """
         clock = self._clock
         back = clock.latest - ended

@@ -42,7 +42,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.watches import (
 LINES = 1 << 32
 """More lines than any file has. A `place` is the file's number times this, plus the line number."""
 RECOGNISED_LINES = 1000
-"""After so many lines of other text, a file is taken for an ordinary log."""
+"""After this many lines of other text, a file is taken for an ordinary log."""
 _OF_KUBECTL = re.compile(rb'\s*\{\s*"(?:apiVersion|kind|type|object)"')
 
 
@@ -130,8 +130,9 @@ def _take_ordinary(path: str, blocks: Iterator[bytes], found: list[tuple[type[An
 
 
 def _sift(path: str, blocks: Iterable[bytes], sign: bytes, components: ComponentLogs) -> Iterator[bytes]:
-    """Pass blocks through, and read their lines that lack the `sign` of an event as an ordinary log, before prefixes are
-    removed.
+    """Pass blocks through, and read the lines without the `sign` of an event as an ordinary log.
+
+    That must happen here, while the lines still have their prefixes.
     """
     first = 1
     for block in blocks:
@@ -164,7 +165,7 @@ def _reader_in(block: bytes) -> tuple[type[Any], Unwrap] | None:
 
 
 class Sources:
-    """Reads files one after the other. `events` counts their lines, `remarks` says what was left out."""
+    """Reads files one after the other. `events` counts their lines, `remarks` says what was omitted."""
 
     def __init__(self, sources: Iterable[Source], components: ComponentLogs) -> None:
         self._components = components

@@ -35,7 +35,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.streams import BOOKMARK
 
 CHANGES = {"ADDED": facts.ADDED, "MODIFIED": facts.MODIFIED, "DELETED": facts.DELETED}
 SELECTED_CHANGES = {"ADDED": facts.PRESENT, "MODIFIED": facts.MODIFIED, "DELETED": facts.LEFT, PRINTED: facts.PRESENT}
-"""With a selector, an object is ADDED when it begins to match and DELETED when it ceases to."""
+"""With a selector, an object is ADDED when it starts to match and DELETED when it ceases to."""
 END_OF_LIST = b'"k8s.io/initial-events-end"'
 """The annotation of the bookmark that follows the objects of a streaming list."""
 
@@ -73,7 +73,7 @@ class WatchReader:
         self._silences: dict[str, Silences] = defaultdict(Silences)
         """By server."""
         self._begun: dict[str, tuple[int, int, list[Sighting]]] = {}
-        """By stream, the version, the last page and the items of a list that goes on in later lines."""
+        """By stream, the version, the last page and the items of a list that continues in later lines."""
 
     def read_facts(self, place: int, line: WatchLine) -> Sequence[Fact]:
         """Return the facts in one line."""

@@ -22,6 +22,8 @@ EXISTING = "bind_to_existing_node"
 
 
 class Bindings(Rule):
+    """Compares the nodeName in each version of a pod with its earlier versions and its accepted bindings."""
+
     resources = ("pods",)
 
     def __init__(self, shared: Shared) -> None:
@@ -49,6 +51,7 @@ class Bindings(Rule):
             self._check_node(version, known, node)
 
     def responded(self, outcome: Outcome, window: Window) -> None:
+        """Check an accepted binding against its node, the pod's other bindings, and the pod's versions around it."""
         if outcome.result != facts.BOUND:
             return
         request = outcome.request

@@ -91,8 +91,9 @@ class Capacity(Rule):
             return
 
     def _check_unlisted(self, version: Version, node: Version | None, requests: Amounts, limits: Amounts) -> None:
-        """Suspect a pod that requests a resource which its node does not list. A device plugin may add it in an unlogged
-        version.
+        """Suspect a pod that requests a resource which its node does not list.
+
+        A device plugin may add it in an unlogged version.
         """
         resource = next((name for name, amount in requests.items() if amount and name not in limits and name != "pods"), None)
         if node is None or resource is None:

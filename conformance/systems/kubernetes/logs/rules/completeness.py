@@ -2,7 +2,7 @@
 
 For each version that any log has, `Completeness` looks up the watches that were open across its revision (facts/coverage.py),
 and requires that each has delivered it. `Progress` covers a watch that never got that far, although it stayed open while other
-watches of its server went on (facts/silence.py).
+watches of its server progressed (facts/silence.py).
 """
 
 from __future__ import annotations

@@ -46,7 +46,7 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import CONVERGED, FORBI
 from kubeproof.conformance.workers.pipeline import Consumer, fork_consumer
 
 RENEW_DEADLINE_S = 10.0
-"""A leader remains active for so long after its renewal has failed (--leader-elect-renew-deadline)."""
+"""A leader remains active for this long after its renewal has failed (--leader-elect-renew-deadline)."""
 COMPONENT_LEASES = frozenset(f"kube-system/{component}" for component in (*MANAGERS, SCHEDULER))
 UNREAD = frozenset({EVENTS, "leases"})
 """Most writes are of these, and no rule that needs nothing but writes reads them."""
@@ -78,7 +78,7 @@ class Controllers(of_logs.Rule):
         self._summary = self._tallies.finish()
         self._sequencer = Sequencer(self.history, self._announce_version, self._announce_outcome)
         self._rejected: deque[Outcome] = deque(maxlen=SUSPECTED)
-        """A former leader that resumes tries to renew its Lease. That shows it even if the logs begin after its tenure."""
+        """A former leader that resumes tries to renew its Lease. That shows it even if the logs start after its tenure."""
 
     @property
     def applies(self) -> bool:

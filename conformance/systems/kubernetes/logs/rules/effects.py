@@ -30,6 +30,8 @@ COUNTED = WORKLOADS | {"daemonsets", "jobs", "cronjobs", "pods", "poddisruptionb
 
 
 class Effects(Rule):
+    """Compares each write with the version that it has made, and each generation with the previous one."""
+
     on_heartbeat = ""
 
     def __init__(self, shared: Shared) -> None:
@@ -50,9 +52,7 @@ class Effects(Rule):
             self._check_generation(version, known, known.object.metadata, version.object.metadata)
 
     def responded(self, outcome: Outcome, window: Window) -> None:
-        """Check a write whose response is not logged (audit level Request): some version during the request must have its
-        effect.
-        """
+        """Check a write without a logged response (audit level Request): a version of that time must have its effect."""
         if outcome.resource == POLICIES and outcome.result == facts.ACCEPTED:
             self._has_policies = True
         if not outcome.sent or outcome.result != facts.ACCEPTED:
@@ -82,8 +82,9 @@ class Effects(Rule):
             self._report(version, request, *loss.texts)
 
     def _report(self, version: Version, request: Request, field: str, sent: str, stored: str) -> None:
-        """Report a lost value, unless a MutatingAdmissionPolicy exists. Unlike webhooks, these leave no trace in the audit
-        event.
+        """Report a lost value, unless a MutatingAdmissionPolicy exists.
+
+        Unlike webhooks, these leave no trace in the audit event.
         """
         self.findings.suspected(
             EFFECT,

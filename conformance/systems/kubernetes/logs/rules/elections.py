@@ -17,6 +17,8 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, Share
 
 
 class Elections(Rule):
+    """Compares each version of an election's Lease with the previous one."""
+
     resources = ("leases",)
     on_heartbeat = ""
 

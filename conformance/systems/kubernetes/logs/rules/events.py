@@ -14,6 +14,8 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule
 
 
 class Events(Rule):
+    """Compares each event with what its watch has delivered before."""
+
     def streamed(self, stream: Stream, type_: str, event: Sighting) -> None:
         if type_ == BOOKMARK:
             self._check_bookmark(stream, event)

@@ -22,8 +22,9 @@ _UNPLACED = (facts.ACCEPTED, facts.DELETING, facts.REMOVED)
 
 
 class Absences(Rule):
-    """The base of the rules that observe an object's absence. Its deletion may be in no log, so only a later sighting is
-    wrong.
+    """The base of the rules that observe an object's absence.
+
+    Its deletion may be in no log, so only a later sighting is wrong.
     """
 
     def note_absence(self, version: Version, absence: Absence) -> None:
@@ -55,6 +56,8 @@ class Absences(Rule):
 
 
 class Existence(Absences):
+    """Compares each response that lacks a version with the versions that its object had during the request."""
+
     on_heartbeat = ""
 
     def changed(self, version: Version, _known: Version | None) -> None:
@@ -172,6 +175,7 @@ class Existence(Absences):
             )
 
     def _check_removal(self, outcome: Outcome, window: Window, versions: list[Version]) -> None:
+        """Check the preconditions of a request that has removed an object, and record the object's absence."""
         request = outcome.request
         what = described(outcome.resource, outcome.name)
         if request.expected_uid and outcome.uid:

@@ -82,7 +82,7 @@ class UsersInvariant(Rule):
         coverage = self.history.coverage
         is_known = only is not None or all(self.history.knows_all(resource, at, at) for resource in self._objects)
         if not is_known and all(coverage.has_all(resource) for resource in self._objects):
-            return  # the watches have not begun yet, or have ended
+            return  # the watches have not started yet, or have ended
         self._last = at, place, what
         if self._invariant.is_eventual:
             return

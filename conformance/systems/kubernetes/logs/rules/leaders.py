@@ -52,9 +52,7 @@ class Candidates(Rule):
         self.findings.obstacles.setdefault("release_only_own", why)
 
     def note_overlap(self, write: Request, lease: str, holder: str) -> None:
-        """Leave the property unchecked, because a write without a version overlaps a takeover, and no log tells which came
-        first.
-        """
+        """Leave the property unchecked: a write without a version overlaps a takeover, and either may have come first."""
         actor = self.processes.actors[write.actor]
         why = f"a write of {actor} ends after {holder} has taken Lease {lease}, and may have preceded that"
         self.findings.obstacles.setdefault(ONE_LEADER, why)
@@ -114,8 +112,9 @@ class Leaders(Candidates):
         self.agenda.after(request, partial(self._check, _Write(request, writing(request.verb, what))))
 
     def _check_handover(self, version: Version, known: Version) -> None:
-        """Detect a handover between two holders that look like one process. Unless that is a restart, writes cannot be
-        attributed.
+        """Detect a handover between two holders that look like one process.
+
+        Unless that is a restart, writes cannot be attributed.
         """
         old = election_in(known)
         new = election_in(version)
@@ -130,6 +129,7 @@ class Leaders(Candidates):
             self._last_holders[role.lease] = new.holder_identity or last or ""
 
     def _check(self, write: _Write) -> None:
+        """Report a write if, at all revisions at which it may have taken effect, its sender held none of its Leases."""
         request = write.request
         # If a log is of several servers after all, a write within the difference of their clocks is part of the same incident.
         window = self.clocks.window(request, is_trusting=True)

@@ -57,8 +57,9 @@ class Ledger:
         return [(claim.version.place, text(claim)) for claim in claims[-EVIDENCE:]]
 
     def proven(self, history: History, resource: str, at: int) -> Callable[[], int]:
-        """Return a function that sums what the current objects have certainly used at a revision. Later lines may raise that
-        sum.
+        """Return a function that sums what the current objects have certainly used at a revision.
+
+        Later lines may raise that sum.
         """
         claims = list(self.claims.values())
         return lambda: sum(claim.amounts.get(resource, 0) for claim in claims if history.outlasted(claim.version, at))

@@ -171,7 +171,7 @@ def _may_have_made(outcome: Outcome, version: Version) -> bool:
 
 
 def _is_effect_of(outcome: Outcome, version: Version) -> bool:
-    """Whether a version differs from the previous one as a request has asked for."""
+    """Whether a version differs from the previous one as a request has requested."""
     request = outcome.request
     before = version.before
     new = version.object

@@ -39,6 +39,8 @@ class _Updates:
 
 
 class Renewals(Candidates):
+    """Compares each write of a candidate with the periods in which other processes have renewed its Lease."""
+
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
         self._updates: dict[str, list[_Updates]] = defaultdict(list)

@@ -39,6 +39,8 @@ SOURCES = {
 
 
 class Revisions(Rule):
+    """Compares all lines that mention the same revision."""
+
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
         self._doubts: dict[str, tuple[Sighting, Sighting, Difference]] = {}

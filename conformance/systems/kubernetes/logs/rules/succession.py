@@ -19,6 +19,8 @@ from kubeproof.conformance.systems.kubernetes.logs.rules.rule import Rule, prope
 
 
 class Succession(Rule):
+    """Compares each version with the previous one under the same name."""
+
     on_heartbeat = ""
 
     def changed(self, version: Version, known: Version | None) -> None:
@@ -55,6 +57,7 @@ class Succession(Rule):
                 self._check_metadata(version, known, old, new)
 
     def _check_preconditions(self, version: Version, write: Request) -> None:
+        """Check that the object had the UID and the resourceVersion that an accepted write has sent."""
         if write.expected_uid and version.life.uid:
             if write.verb == "delete":
                 self.checked("delete_hits_uid")

@@ -22,8 +22,9 @@ from kubeproof.conformance.systems.kubernetes.scripted.model import Executions, 
 
 
 def of_scripts(mapping_class: type[Abstraction]) -> RefinementMap:
-    """Return the RefinementMap for a mapping class, whose instances know in advance the writes of the execution without
-    faults.
+    """Return the RefinementMap for a mapping class.
+
+    Its instances know in advance the writes of the execution without faults.
     """
 
     def leaves_out(model: Model) -> list[str]:

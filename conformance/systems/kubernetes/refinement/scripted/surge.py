@@ -105,8 +105,9 @@ class Surge(surge.Surge):
             yield "finish", {}
 
     def _shrinks_old(self, request: Request) -> bool:
-        """Whether a request shrinks an old ReplicaSet. Kubernetes drops its error, and does not retry
-        (reconcileOldReplicaSets).
+        """Whether a request shrinks an old ReplicaSet.
+
+        Kubernetes drops its error, and does not retry (reconcileOldReplicaSets).
         """
         if request.method != "PUT" or not request.headers["user-agent"].endswith(DEPLOYMENT_CONTROLLER):
             return False

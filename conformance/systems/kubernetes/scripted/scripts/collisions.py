@@ -130,8 +130,9 @@ def colliding_evictions() -> Script:
 
 
 def allocations() -> Script:
-    """A Service changes from each type to each other, also invalidly and as a dry run. Each time, others request its IP and
-    ports.
+    """A Service changes from each type to each other, also invalidly and as a dry run.
+
+    Each time, others request its IP and ports.
     """
     address = {"clusterIP": "10.96.0.9", "clusterIPs": ["10.96.0.9"]}
 

@@ -1,5 +1,4 @@
-"""Scripts that test the API server's extension points: admission and conversion webhooks, mutating policies and custom
-resources.
+"""Scripts that test the API server's extension points: webhooks, mutating policies and custom resources.
 
 No call leaves the process: `_respond` plays all webhooks, chosen by the path of their URL. The webhook `guard` fails in a
 different way for each object name in FAULTS. A last script checks for many kinds that spec and status can be written only

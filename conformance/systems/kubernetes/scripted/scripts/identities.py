@@ -1,5 +1,4 @@
-"""Scripts that test the StatefulSet and DaemonSet controllers: scaling, rolling updates, partitions and the retention of
-claims.
+"""Scripts that test the StatefulSet and DaemonSet controllers: scaling, rolling updates, partitions and claims.
 
 Each function in SCRIPTS builds one test case (../script.py) for the rules of rules/identities.py. Where no kubelet runs, the
 script plays its part with `report` and `remove`, and so controls when each pod becomes ready or vanishes. `as_released` marks a
@@ -203,7 +202,7 @@ def daemon_set() -> Script:
 
 
 def daemon_surge() -> Script:
-    """A DaemonSet starts each new pod beside the old one, first with an image that is never ready."""
+    """A DaemonSet starts each new pod while the old one runs, first with an image that is never ready."""
     return _daemons(
         new_image(DAEMON_SETS, "unready"), new_image(DAEMON_SETS, "app:2"), Wait(5), ready_s=4, maxUnavailable=0, maxSurge=1
     )

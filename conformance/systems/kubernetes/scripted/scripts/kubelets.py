@@ -189,8 +189,9 @@ def probes() -> Script:
 
 
 def heartbeats() -> Script:
-    """A machine breaks down, runs short of memory, shrinks and is cut off. Others declare it unreachable, and delete its
-    Lease.
+    """A machine breaks down, runs short of memory, shrinks and is cut off.
+
+    Others declare it unreachable, and delete its Lease.
     """
     unreachable = report_node("a", "Unknown")
     changes = [

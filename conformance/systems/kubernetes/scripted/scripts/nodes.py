@@ -160,7 +160,7 @@ def stranded_pods() -> Script:
 
 
 def ended_pods() -> Script:
-    """More pods end than the garbage collector keeps, beside an older one that runs."""
+    """More pods end than the garbage collector keeps, while an older one runs."""
     setup = [ACCOUNT, node("a"), *(action for name in "zcbad" for action in (pod(name, nodeName="a"), Wait(1)))]
     actions: list[Action] = []
     for names in ("ab", "cd"):

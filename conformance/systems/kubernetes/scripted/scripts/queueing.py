@@ -120,7 +120,7 @@ def unblocked_rivals() -> Script:
         *(remove("first"), sized("deleted", "4", priorityClassName="high"), sized("second", "1"), remove("deleted")),
         *(remove("second"), sized("cleared", "4", priorityClassName="high", nodeSelector={"disk": "fast"})),
         sized("third", "1"),
-        # Both come at once: as released, a pod keeps its nomination for a node that no longer suits it until it is retried.
+        # Both come together: as released, a pod keeps its nomination for a node that no longer suits it until it is retried.
         together(_label("a", {"disk": None}), patch(PODS, "cleared", status={"nominatedNodeName": None})),
         Converge(15),
     ]

@@ -94,7 +94,7 @@ def budget_of_replicas() -> Script:
 
 
 def budget_of_deployment() -> Script:
-    """A budget counts the replicas of a Deployment once, whose pods belong to two ReplicaSets. Then the Deployment is gone."""
+    """A budget counts the replicas of a Deployment once, whose pods belong to two ReplicaSets. Then that is deleted."""
     setup = [ACCOUNT, workload(DEPLOYMENTS, replicas=5)]
     for name, pods in ("old", "pqr"), ("new", "st"):
         setup += [

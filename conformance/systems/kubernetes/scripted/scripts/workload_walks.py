@@ -152,7 +152,7 @@ def recreating_walk() -> Script:
 
 
 def _claims_are_collected(history: History, _random: Random) -> Send:
-    """Delete the claims whose pods are gone, as the garbage collector does."""
+    """Delete the claims whose pods are deleted, as the garbage collector does."""
     objects = history.objects
     owned = [
         (claim, owner) for claim in objects.all("persistentvolumeclaims") for owner in owners(claim) if owner["kind"] == "Pod"

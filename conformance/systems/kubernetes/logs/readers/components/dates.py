@@ -36,8 +36,9 @@ def complete_dates(logs: Sequence[Log], near: float | None) -> None:
 
 
 def _take_own_zone(log: Log) -> None:
-    """Apply the zones that a log names to its other lines. After a change to summer time, the latest zone before a line
-    counts.
+    """Apply the zones that a log names to its other lines.
+
+    After a change to summer time, the latest zone before a line counts.
     """
     zones = sorted(log.zones)
     local_times = [zone.seconds + (zone.ahead_s or 0) for zone in zones]
@@ -66,8 +67,9 @@ def _guess_zone(logs: Sequence[Log]) -> None:
 
 
 def _put_in_order(entries: list[Entry]) -> None:
-    """Reverse a log that is newest first, as from `journalctl -r` or a cloud. Then fix times that etcd 3.4 cuts to whole
-    seconds.
+    """Reverse a log that is latest first, as from `journalctl -r` or a cloud.
+
+    Then fix times that etcd 3.4 cuts to whole seconds.
     """
     steps = [later.time - earlier.time for earlier, later in pairwise(entries)]
     if sum(step <= -1 for step in steps) > sum(step >= 1 for step in steps):

@@ -17,11 +17,11 @@ import msgspec
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.fields import Fields, flatten, is_attribute
 
 Record = tuple[int, str | Fields]
-"""The line at which a record begins, and its text or its fields."""
+"""The line at which a record starts, and its text or its fields."""
 
 DEEPEST = 32
 WIDEST = 256
-"""An array keeps so many elements that are no records, such as the names of columns, and all bytes of a message."""
+"""An array keeps this many elements that are no records, such as the names of columns, and all bytes of a message."""
 
 _TOKEN = re.compile(rb'"(?:[^"\\]++|\\.)*+"?|[{}\[\]]|[^\s"{}\[\],:]+')
 _BRACKETS = frozenset({b"{", b"}", b"[", b"]"})

@@ -1,6 +1,6 @@
 """Recognizes the headings in a file into which someone has pasted the logs of several processes.
 
-In a bug report, each excerpt often follows a title such as `### master-1`, or a shell prompt such as `$ kubectl logs etcd-0`.
+In a bug report, each excerpt often follows a title such as `### node-1`, or a shell prompt such as `$ kubectl logs etcd-0`.
 That is the only sign of which process has written the next lines, and mixing up processes would give wrong verdicts. This
 module turns such a line into the file name that the excerpt would have had.
 """
@@ -16,7 +16,7 @@ LONGEST = 400
 """A longer line is no heading."""
 
 _SHORT_LINE = re.compile(rb"^(?![IWEF]?\d{4}|\{)[^\n]{1,%d}$" % LONGEST, re.MULTILINE)
-"""Most lines that were logged begin with a date or a brace, and need no closer look."""
+"""Most lines that were logged start with a date or a brace, and need no closer look."""
 _LOGGED = re.compile(r'\d\d:\d\d:\d\d|\{ ?"')
 _TITLE = re.compile(r"(?i)(?:(?:the )?logs? (?:of|from|on|for) )?(?:(?:pod|node|host)[: /] ?)?([\w./-]{1,253})(?: logs?)?")
 _DECORATION = "#*=-/[]`: \t"

@@ -21,7 +21,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.temporary 
 
 OF_LEASES = (Kind.ATTEMPTS, Kind.ACQUIRES, Kind.RENEWS, Kind.FAILS, Kind.LEASE_ERROR, Kind.WORKS, Kind.EXITS)
 RESTORE_S = 600.0
-"""The members of a cluster are restored one after the other, within so many seconds."""
+"""The members of a cluster are restored one after the other, within this many seconds."""
 
 
 @dataclass(slots=True, eq=False)
@@ -39,7 +39,7 @@ class Process:
 
     @property
     def start(self) -> Entry | None:
-        """The entry in which it has read its state from disk, unless the log begins later."""
+        """The entry in which it has read its state from disk, unless the log starts later."""
         return next((entry for entry in self.entries if entry.kind is Kind.START), None)
 
     @property
@@ -129,7 +129,7 @@ def _is_before_start(entries: Sequence[Entry], index: int) -> bool:
 
 
 def _complete(processes: Sequence[Process]) -> None:
-    """Give each process a name and a cluster. A log that begins late has neither."""
+    """Give each process a name and a cluster. A log that starts late has neither."""
     clusters: dict[str, str] = {}
     names = {process.member: process.name for process in processes if process.name not in ("", "default")}
     _assign_configurations([process for process in processes if not process.is_etcd])

@@ -250,7 +250,7 @@ _compile = cache(re.compile)
 
 
 def find_keywords(block: bytes) -> set[int]:
-    """Return where the lines begin that may match a pattern. Searching a block is much faster than looking at each line."""
+    """Return where the lines start that may match a pattern. Searching a block is much faster than looking at each line."""
     line_starts = set()
     # Without times and ids most lines repeat, so little text remains to tell which keywords are absent.
     distinct = b"\n".join({*block.translate(None, _DIGITS).split(b"\n")})

@@ -36,7 +36,7 @@ def name_logs(logs: Sequence[Log]) -> None:
 
 
 def are_successive(logs: Sequence[Log]) -> bool:
-    """Whether each log ends before the next one begins, as rotated files do."""
+    """Whether each log ends before the next one starts, as rotated files do."""
     periods = sorted((log.entries[0].time, log.entries[-1].time) for log in logs)
     return all(earlier[1] <= later[0] for earlier, later in pairwise(periods))
 

@@ -23,7 +23,7 @@ _NAME = re.compile(r"[^\W\d_]|^\d{1,3}(?:\.\d{1,3}){3}$")
 _WORD = re.compile(r"""[^\s|,;:"'`\[\](){}<>]+""")
 _PID = re.compile(r"(?<=\w)\[(\d{1,10})\]:")
 _HOST = re.compile(r"(?<!\S)(\d{1,63}[a-z-][\w.-]{0,253}) [\w.-]{1,255}\[\d{1,10}\]:")
-"""The name of a machine may begin with a digit. In a line of syslog it precedes the program."""
+"""The name of a machine may start with a digit. In a line of syslog it precedes the program."""
 _FILE = re.compile(
     r"""([^\s:\[{"]{1,1024}?\.(?:log|txt|json|gz)(?:\.\d{1,3})?)-\d{1,12}-"""
     r"""|((?=[^\s:]{0,1024}?(?:/|\.log|\.txt|\.json))[^\s:\[{"]{1,1024}):(?:\d{1,12}:)?"""

@@ -32,7 +32,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.times impo
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.wrappers import join_wrappers
 
 BURST_S = 10.0
-"""Equal hints within so many seconds of a first one are only counted."""
+"""Equal hints within this many seconds of a first one are only counted."""
 NEAR_LINES = 3
 """A panic of Go's runtime gets the time of a line that is at most so far before it."""
 

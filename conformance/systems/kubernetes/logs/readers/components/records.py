@@ -33,7 +33,7 @@ _JOURNAL_START = re.compile(r"__CURSOR=|\S{1,8} \d{4}-\d\d-\d\d \S{8,15} \S{1,8}
 _BREAK = re.compile(rb"\0+|\r")
 _LONE_ZERO = re.compile(rb"(?<!\0)\0(?!\0)")
 _WITH_ZONE = (b'time="2', b'"ts":"2', b"\n20")
-"""How logrus, etcd and zap's console begin a time, which has a zone."""
+"""How logrus, etcd and zap's console start a time, which has a zone."""
 _OF_THE_RUNTIME = (b"panic: ", b"fatal error: ")
 
 

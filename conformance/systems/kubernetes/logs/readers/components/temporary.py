@@ -14,7 +14,7 @@ from kubeproof.conformance.systems.kubernetes.logs.readers.components.messages i
 from kubeproof.conformance.systems.kubernetes.logs.readers.components.outcomes import ELECTION_SAFETY, Outcomes
 
 ELECTED_S = 30.0
-"""A temporary etcd has elected itself so long after its start. That takes one election timeout, which is 5 s in k3s."""
+"""A temporary etcd has elected itself this long after its start. That takes one election timeout, which is 5 s in k3s."""
 
 _OF_A_START = (Kind.CLUSTER, Kind.FORCED, Kind.ROLE)
 _OF_ELECTIONS = (Kind.ROLE, Kind.CAMPAIGNS, Kind.REQUESTS, Kind.VOTE, Kind.KNOWS, Kind.LOSES, Kind.NO_QUORUM, Kind.START)
