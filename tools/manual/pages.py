@@ -13,7 +13,19 @@ from kubeproof.impl.apiserver.unimplemented import GAPS, Gap
 from kubeproof.impl.control_plane.faults import FAULTS
 from kubeproof.impl.control_plane.workloads import WORKLOADS
 from kubeproof.models import catalogue
-from tools.manual import bugs, commands, guarantees, language, operators, python, raft, results, scenarios, specifications
+from tools.manual import (
+    bugs,
+    commands,
+    guarantees,
+    language,
+    operators,
+    python,
+    raft,
+    releases,
+    results,
+    scenarios,
+    specifications,
+)
 from tools.manual.markdown import code, table
 
 DOCS = Path(__file__).parents[2] / "docs"
@@ -32,6 +44,8 @@ def _gap(gap: Gap) -> tuple[str, str, str]:
     names = {kind.resource: kind.name for kind in KINDS}
     kinds = ", ".join(names[each] for each in gap.resources)
     part = code(f"/{gap.subresource}") if gap.subresource else code(gap.field) if gap.field else "all"
+    if gap.subresource and gap.field:
+        part = f"{code(gap.field)} in {part}"
     return kinds, part, f"with `--masters`: {gap.consequence}" if gap.only_simulated else gap.consequence
 
 
@@ -43,6 +57,7 @@ TABLES: dict[str, dict[str, Callable[[], str]]] = {
     },
     "differences.md": {"gaps": lambda: table(("kind", "field or subresource", "consequence"), map(_gap, GAPS))},
     "operators.md": {"faults": operators.tabulate_faults},
+    "releases.md": {"behaviours": releases.tabulate_behaviours},
     "reference/bugs.md": {"bugs": bugs.all_bugs},
     "reference/commands.md": {"commands": commands.sections},
     "reference/language.md": {"language": language.sections},
