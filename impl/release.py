@@ -56,9 +56,9 @@ class Release(StrEnum):
 
     @property
     def label(self) -> str:
-        """Its name in results."""
+        """Its name in results. Where space is short, the part before a colon is enough."""
         if self is MIXED:
-            return "mixed (API and scheduler of 1.36, informers of 1.35, controllers' flaws of 1.34)"
+            return "mix of 1.34 to 1.36: API and scheduler of 1.36, informers of 1.35, controllers of 1.34"
         return self.value
 
 

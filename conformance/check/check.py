@@ -24,6 +24,7 @@ from kubeproof.conformance.run.format import (
     Format,
     Incomplete,
     Judged,
+    OfRelease,
     Opened,
     Recording,
     Rejected,
@@ -37,11 +38,13 @@ from kubeproof.conformance.run.properties import judged_as, substantiated
 from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict, shortened
 from kubeproof.conformance.workers.executor import WorkerLost
+from kubeproof.impl.release import Release
 
 EVENTS_BETWEEN_LIMITS = 512
 _LONGEST_BEGINNING = 1 << 16
 _BEFORE_FALLBACK = 1 << 20
 """A trace may begin after so many bytes of an ordinary log."""
+NEEDS_RESPONSES = "expected recorded responses of an API server, a scheduler or controllers with --release"
 SHOWN_BYTES = 60
 """The part of an unknown file's first line that a message shows."""
 
@@ -59,6 +62,7 @@ def check_file(
     model: object = None,
     invariants: Sequence[object] = (),
     rules: str | None = None,
+    release: Release | None = None,
     cache_lag_s: float | None = None,
     scheduler_profiles: Sequence[str] = (),
     jobs: int = 1,
@@ -74,12 +78,16 @@ def check_file(
     def recognised() -> tuple[str, Open]:
         if Path(path).is_dir():
             folder = _recognise_folder(path, format_, limits)
+            if release is not None:
+                raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got {folder.name}")
             if model is not None and folder.with_model is not None:
                 folder = folder.with_model(model)
             keywords = _keywords(path, folder, invariants, cache_lag_s, scheduler_profiles, jobs)
             return folder.name, partial(_judge_folder, folder, Path(path), limits, keywords)
         row, first, blocks = _recognise(path, format_, limits)
         keywords = _keywords(path, row, invariants, cache_lag_s, scheduler_profiles, jobs)
+        if release is not None:
+            row = _with_release(path, row, release)
         if rules is not None:
             row = _with_rules(path, row, rules)
         if isinstance(row, WholeFormat):
@@ -114,6 +122,13 @@ def _with_model(path: str, row: WholeFormat, model: object) -> WholeFormat:
     if row.with_model is None:
         raise InvalidInput(path, None, f"expected a client history with --model, got {row.name}")
     return row.with_model(model)
+
+
+def _with_release(path: str, row: Format | WholeFormat, release: Release) -> Format:
+    if not isinstance(row, Format) or not row.takes_release:
+        raise InvalidInput(path, None, f"{NEEDS_RESPONSES}, got {row.name}")
+    keywords: dict[str, Any] = {"release": release}
+    return row._replace(open=partial(row.open, **keywords), remark=partial(row.remark, **keywords))
 
 
 def _with_rules(path: str, row: Format | WholeFormat, rules: str) -> Format:
@@ -223,6 +238,8 @@ def _check(
     if checker is not None:
         details.events = checker.events
         details.assumptions = checker.assumptions
+        if isinstance(checker, OfRelease):
+            details.release = checker.release.label
         if verdict in (Verdict.HOLDS, Verdict.VIOLATED):
             lacking = checker.not_judged() if isinstance(checker, Selective) else {}
             details |= judged_as((each.id for each in checker.judged()), [broken] if broken else (), lacking)

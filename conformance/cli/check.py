@@ -12,11 +12,12 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from kubeproof.conformance.cli.options import OneOf, cluster_option, engine_options
+from kubeproof.conformance.cli.options import OneOf, cluster_option, engine_options, release_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import check_lines
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.verdict import Result
+from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.cli.history_model import Chosen
@@ -61,6 +62,7 @@ _OPTIONS = (
         metavar="N",
         help="Read audit logs with N processes. Default: one for each processor.",
     ),
+    release_option,
     cluster_option,
     engine_options,
 )
@@ -105,6 +107,7 @@ def check_paths(
     cache_lag_s: float | None,
     profiles: tuple[str, ...],
     jobs: int | None,
+    release: Release | None,
     cluster: Cluster | None,
     report: Report,
 ) -> int:
@@ -118,12 +121,14 @@ def check_paths(
         raise click.UsageError("expected files, and no --merge, with --ray: each file is checked by itself, on any machine")
     if merge and rules is not None:
         raise click.UsageError("expected no --merge with --rules: a Run has the events of all nodes in one file")
+    if merge and release is not None:
+        raise click.UsageError("expected no --merge with --release, which is for a file of recorded responses")
     if clock_skew is not None and not merge:
         raise click.UsageError("expected --merge with --clock-skew: the lines of one file are taken in their order")
     invariants = _invariants(always, eventually) if always or eventually else ()
     options: dict[str, Any] = {"format_": format_, "all_violations": all_violations, "invariants": invariants, "rules": rules}
     assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": profiles}
-    options |= assumed
+    options |= assumed | {"release": release}
     jobs = jobs or available_processors()
     if merge:
         merged = partial(check_merged, paths, format_, invariants=invariants, clock_skew=clock_skew, jobs=jobs, **assumed)

@@ -33,6 +33,7 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
     print_table([*make_legend(results, letters), (NO_HAZARD, "", "No hazard is reachable within the bounds.")])
     command = " ".join(("kubeproof explore", table.name, "--set", *table.settings, *Cell("WORKLOAD", "FAULT").settings))
     print(f"\nThe bounds of a cell, the steps to its hazards, and what prevents them: {printable(command)}")
+    print(f"Kubernetes {table.release.label} (--release)")
     _print_failures(results)
     for result in results:
         report.annotate(result)

@@ -11,7 +11,7 @@ import click
 
 from kubeproof.conformance.cli.output import Job, Report, counted_as
 from kubeproof.conformance.report.hazards import hazards_of
-from kubeproof.conformance.report.results import Lines, coloured, printable
+from kubeproof.conformance.report.results import Lines, coloured, format_release, printable
 from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import Limits
@@ -84,6 +84,7 @@ def _caveats(results: Sequence[Result]) -> Iterator[str]:
         "accepted violations": [violation.property for details in manifests for violation in details.accepted_violations],
         "not checked": [name for result in results for name, why in unchecked(result).items() if not why.startswith(ENDED_EARLY)],
         "skipped, not recognised": [file for details in checks for file in details.skipped_files or ()],
+        "release": [*filter(None, map(format_release, results))],
     }
     for title, repeated in found.items():
         if names := [*dict.fromkeys(repeated)]:

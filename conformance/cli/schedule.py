@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import click
 
-from kubeproof.conformance.cli.options import limit_options
+from kubeproof.conformance.cli.options import limit_options, release_option
 from kubeproof.conformance.cli.output import Report
 from kubeproof.conformance.report.results import lines_for_people, printable
 from kubeproof.conformance.run.details.placement import PlacementDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result
+from kubeproof.impl.release import MIXED, Release
 
 
 @click.command()
@@ -31,6 +32,7 @@ from kubeproof.conformance.run.verdict import Result
 @click.option("--config", metavar="FILE", help="A KubeSchedulerConfiguration. Default: that of Kubernetes.")
 @click.option("--plugins", metavar="FILE.py", help="Custom plugins.")
 @click.option("--without-bugs", is_flag=True, help="Decide as kube-scheduler would without its known bugs.")
+@release_option
 @limit_options
 def schedule(
     first: tuple[str, ...],
@@ -39,6 +41,7 @@ def schedule(
     config: str | None,
     plugins: str | None,
     without_bugs: bool,
+    release: Release | None,
     report: Report,
 ) -> int:
     """Predict where kube-scheduler places a pod, or all pods of a workload, and why not elsewhere.
@@ -58,6 +61,6 @@ def schedule(
         return [*lines_for_people(result), *map(printable, rows)]
 
     def judge(wanted: str, limits: Limits) -> Result:
-        return place([*first, *more], wanted, config, limits, plugins, without_bugs=without_bugs)
+        return place([*first, *more], wanted, config, limits, plugins, without_bugs=without_bugs, release=release or MIXED)
 
     return report.judge("placement", [pod], judge, lines)

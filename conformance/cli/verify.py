@@ -16,7 +16,14 @@ import click
 from kubeproof.conformance.cli.groups import print_groups, print_jobs
 from kubeproof.conformance.cli.manifests import event_jobs
 from kubeproof.conformance.cli.operator import configured_job
-from kubeproof.conformance.cli.options import cluster_option, engine_options, keep_runs_in, keep_steps_option, out_option
+from kubeproof.conformance.cli.options import (
+    cluster_option,
+    engine_options,
+    keep_runs_in,
+    keep_steps_option,
+    out_option,
+    release_option,
+)
 from kubeproof.conformance.cli.output import Job, Report, split_job
 from kubeproof.conformance.cli.prove import proof_lines
 from kubeproof.conformance.cli.replay import replayed
@@ -26,6 +33,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.limits import Limits, available_processors
 from kubeproof.conformance.run.unfinished import UnfinishedResults, stamp_of
 from kubeproof.conformance.run.verdict import Result, Verdict, exit_code
+from kubeproof.impl.release import Release
 
 if TYPE_CHECKING:
     from kubeproof.conformance.scenarios.project import Project, Subject
@@ -38,6 +46,7 @@ if TYPE_CHECKING:
 @click.option("--no-shipped", is_flag=True, help="Fail without a configuration, instead of checking what ships.")
 @out_option
 @click.option("--verbose", is_flag=True, help="Print every result in full, instead of a line for each group.")
+@release_option
 @keep_steps_option
 @cluster_option
 @engine_options
@@ -47,6 +56,7 @@ def verify(
     no_shipped: bool,
     out: Path | None,
     verbose: bool,
+    release: Release | None,
     keep_steps: bool,
     cluster: Cluster | None,
     report: Report,
@@ -78,6 +88,8 @@ def verify(
     if project is None:
         if no_shipped:
             raise click.ClickException(f"neither {OWN_FILE} nor {TABLE} in {FILE} says what to check; run `kubeproof init`")
+        if release:
+            raise click.UsageError("--release needs a configuration: what ships has pinned outcomes for the default")
         if not shipped:
             click.echo(f"no {TABLE} in {FILE}: checking what ships with kubeproof (`kubeproof init` adds the table)", err=True)
         from kubeproof.conformance.scenarios.verify import groups, skipped
@@ -88,16 +100,16 @@ def verify(
     for node in project.nodes:
         if not node.scenarios:
             click.echo(f"{name_of(folder)}: the node {node.command!r} is not checked, as it has no scenarios", err=True)
-    found = [*subjects(project, folder)]
+    found = [*subjects(project, folder, release)]
     if not (found or project.manifests or project.operators or project.prove):
         raise click.ClickException(f"{name_of(folder)} names nothing to check")
     # Requirements are applied when a result is printed, so also to one that an interrupted run has left.
     is_single = len(found) + len(project.operators) == 1 and not (project.manifests or project.prove)
     report = replace(report, required=(*project.require, *report.required), is_single=is_single)
-    operators = (configured_job(each, out, cluster) for each in project.operators)
+    operators = (configured_job(each, out, cluster, release) for each in project.operators)
     closing: list[str] = []
     close = None if report.as_json else click.echo if verbose else closing.append
-    explored = chain(_manifests(project, folder, out, cluster, close), operators, _proofs(project, folder))
+    explored = chain(_manifests(project, folder, out, cluster, close, release), operators, _proofs(project, folder))
     work = report.work if verbose or report.as_json else partial(print_jobs, report, closing)
     if cluster is not None:
         return work(chain(explored, _distributed(found, limits, cluster, keep_steps)), limits)
@@ -110,7 +122,12 @@ def verify(
 
 
 def _manifests(
-    project: Project, folder: Path, out: Path | None, cluster: Cluster | None, close: Callable[[str], object] | None
+    project: Project,
+    folder: Path,
+    out: Path | None,
+    cluster: Cluster | None,
+    close: Callable[[str], object] | None,
+    release: Release | None,
 ) -> Iterator[Job]:
     """A job for each event of each entry of `manifests`."""
     if not project.manifests:
@@ -120,7 +137,7 @@ def _manifests(
     from kubeproof.conformance.workers.processes import processes
 
     invariants, accepted = expectations(folder)
-    for settings in manifests_of(project, folder):
+    for settings in manifests_of(project, folder, release):
         executor = cluster or processes(available_processors())
         runs = None if out is None else str(out)
         results = partial(results_of, settings, invariants=invariants, accepted=accepted, out=runs, executor=executor)
@@ -153,7 +170,7 @@ def _resumed(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:
     stamp = "" if is_named else stamp_of(Path(subject.name))
     if stamp is None or subject.kind == "model" or subject.node:
         return job
-    name = f"{subject.kind} {subject.name} {stamp}"
+    name = f"{subject.kind} {subject.name} {subject.settings} {stamp}"
     return job._replace(judge=lambda path, limits: unfinished.judged(name, lambda: job.judge(path, limits)))
 
 
@@ -200,4 +217,4 @@ def _job(subject: Subject, threads: int | None = None, *, keep_steps: bool = Fal
             return Job("replay", subject.name, replayed)
         case "model":
             return Job("exploration", subject.name, explore_model, exploration_lines)
-    return Job("exploration", subject.name, lambda name, limits: explore(name, (), limits, how), exploration_lines)
+    return Job("exploration", subject.name, lambda name, limits: explore(name, subject.settings, limits, how), exploration_lines)

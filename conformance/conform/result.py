@@ -11,6 +11,7 @@ from dataclasses import replace
 from kubeproof.conformance.conform.campaign import ComponentCampaign, Subject, read_known_hazards
 from kubeproof.conformance.conform.components import Component, find_version
 from kubeproof.conformance.conform.differences import OF_STATUS
+from kubeproof.conformance.conform.reference import choose_release
 from kubeproof.conformance.conform.tester import PROPERTIES
 from kubeproof.conformance.operators.harness.faults import describe
 from kubeproof.conformance.operators.hazards import Hazard
@@ -49,6 +50,7 @@ def check_component(name: str, subject: Subject, options: Options, limits: Limit
         table=_tabulate(campaign),
     )
     details |= result.details | _decide_properties(campaign, result)
+    details.release = choose_release(campaign.operator.release, details.version or None).label
     message = result.message
     if result.verdict is Verdict.HOLDS and (gaps := _list_unreadable(campaign)):
         result = replace(result, verdict=Verdict.UNKNOWN)

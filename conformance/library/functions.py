@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from kubeproof.conformance.library.outcomes import Checked, Examined, Explored, Placed, Proved, Simulated, outcome
 from kubeproof.conformance.run.configuration import InvalidKey, convert
 from kubeproof.conformance.run.limits import Limits, available_processors
+from kubeproof.conformance.run.releases import GivenRelease, read_release
 from kubeproof.conformance.run.verdict import InvalidInput
 
 if TYPE_CHECKING:
@@ -26,6 +27,7 @@ def check(
     *paths: Path,
     format_: str | None = None,
     rules: str | None = None,
+    release: GivenRelease = None,
     clock_skew_s: float | None = None,
     cache_lag_s: float | None = None,
     scheduler_profiles: Sequence[str] = (),
@@ -47,9 +49,10 @@ def check(
     assumed: dict[str, Any] = {"cache_lag_s": cache_lag_s, "scheduler_profiles": scheduler_profiles}
     jobs = available_processors()
     if len(names) == 1 and clock_skew_s is None:
+        assumed["release"] = None if release is None else read_release(release)
         return outcome(Checked, check_file(names[0], format_, limits, rules=rules, jobs=jobs, **assumed))
-    if rules is not None:
-        raise TypeError("check() takes one path, and no clock_skew_s, with rules")
+    if rules is not None or release is not None:
+        raise TypeError("check() takes one path, and no clock_skew_s, with rules or a release")
     return outcome(Checked, check_merged(names, format_, limits, clock_skew=clock_skew_s, jobs=jobs, **assumed))
 
 
@@ -60,6 +63,7 @@ def explore(
     refines: Sequence[Path] = (),
     forbid: Sequence[str] = (),
     keep_steps: bool = False,
+    release: GivenRelease = None,
     time_limit_s: float | None = None,
     memory_limit_mb: float | None = None,
     **settings: int | bool | str,
@@ -86,6 +90,8 @@ def explore(
         forbids=tuple(forbid),
     )
     texts = [f"{key}={str(value).lower()}" for key, value in settings.items()]
+    if release is not None:
+        texts.append(f"release={release}".lower())
     limits = Limits(time_limit_s, memory_limit_mb)
     with ExitStack() as stack:
         if name.endswith(".py") or ".py:" in name:
@@ -201,7 +207,12 @@ def simulate(
 
 
 def schedule(
-    cluster: Path | Sequence[Path], pod: str, *, config: Path | None = None, time_limit_s: float | None = None
+    cluster: Path | Sequence[Path],
+    pod: str,
+    *,
+    config: Path | None = None,
+    release: GivenRelease = None,
+    time_limit_s: float | None = None,
 ) -> Placed:
     """Predict where kube-scheduler places a pod, and why not elsewhere.
 
@@ -212,4 +223,7 @@ def schedule(
 
     files = [cluster] if isinstance(cluster, str | os.PathLike) else cluster
     settings = None if config is None else os.fspath(config)
-    return outcome(Placed, place([os.fspath(file) for file in files], pod, settings, Limits(time_limit_s), None))
+    return outcome(
+        Placed,
+        place([os.fspath(file) for file in files], pod, settings, Limits(time_limit_s), None, release=read_release(release)),
+    )

@@ -99,6 +99,7 @@ def run_campaign(campaign: Campaign, kind: str) -> Result:
         message = "; ".join(gaps) or f"{campaign.operator.title} withstands {covered}"
     entries = campaign.ledger.having(*DECIDED)
     details = CampaignDetails(
+        release=campaign.operator.release.label,
         tests=len(entries),
         failed=len(campaign.ledger.having(Status.FAILED, Status.CONFIRMED)),
         groups=groups,

@@ -52,7 +52,8 @@ def closing_lines(results: Sequence[Result], verbose: bool = False) -> list[str]
     events = [result.details for result in results if isinstance(result.details, ManifestsDetails)]
     notes = [*dict.fromkeys(note for event in events for note in event.notes)]
     lines = _format_remarks("Notes", notes if verbose else _truncate(notes))
-    lines += _format_remarks("Assumptions", [text for event in events for text in event.assumptions_made])
+    releases = [f"Kubernetes {event.release} (--release)" for event in events if event.release]
+    lines += _format_remarks("Assumptions", [text for event in events for text in event.assumptions_made] + releases)
     lines += _format_remarks("Not modelled", [text for event in events for text in event.not_modelled])
     suggestions: list[Suggestion] = []
     for event in events:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from kubeproof.conformance.operators.properties import NO_DENIED_REQUEST
-from kubeproof.conformance.report.results import INDENT, coloured, lines_for_people, printable
+from kubeproof.conformance.report.results import INDENT, coloured, format_release, lines_for_people, printable
 from kubeproof.conformance.run.details.campaign import CampaignDetails, CampaignEvent, FailureGroup
 from kubeproof.conformance.run.verdict import Result, Verdict
 
@@ -29,7 +29,8 @@ def operator_lines(result: Result) -> list[str]:
     groups = details.groups
     noun = "group" if len(groups) == 1 else "groups"
     failed = f", {details.failed:,} failed in {len(groups)} {noun}" if groups else ""
-    first = f"{coloured(result.verdict)}  {printable(result.subject)}  ({details.tests:,} tests{failed}, {result.seconds:.0f} s)"
+    figures = ", ".join(filter(None, (f"{details.tests:,} tests{failed}", format_release(result), f"{result.seconds:.0f} s")))
+    first = f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures})"
     lines = [] if result.verdict is Verdict.VIOLATED else [result.message]
     if lines and groups:
         lines.append("")

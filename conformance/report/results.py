@@ -60,7 +60,7 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
     details = result.details
     fields = structs.asdict(details)
     amounts = (_amount(name, value) for name, value in fields.items() if type(value) is int and name not in _NO_FIGURES)
-    figures = ", ".join(filter(None, (*amounts, counted(result), f"{result.seconds:.2f} s")))
+    figures = ", ".join(filter(None, (*amounts, counted(result), format_release(result), f"{result.seconds:.2f} s")))
     lines = [*_format_main_violation(result), *_format_other_violations(result, all_violations=all_violations)]
     command = get_replay_command(result)
     if isinstance(details, SimulationDetails) and details.run:
@@ -73,6 +73,12 @@ def lines_for_people(result: Result, *, all_violations: bool = False) -> list[st
         more = f", and {len(skipped) - SKIPPED_MAX:,} more (--json lists all)" if len(skipped) > SKIPPED_MAX else ""
         lines.append(f"skipped, not recognised: {printable(', '.join(skipped[:SKIPPED_MAX]))}{more}")
     return [f"{coloured(result.verdict)}  {printable(result.subject)}  ({figures})", *(INDENT + line for line in lines)]
+
+
+def format_release(result: Result) -> str:
+    """Return the release for which the reference has stood in, or nothing if the result has none."""
+    label = getattr(result.details, "release", None)
+    return f"Kubernetes {label.partition(':')[0]}" if label else ""
 
 
 def _format_main_violation(result: Result) -> Iterator[str]:

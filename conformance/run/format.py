@@ -10,6 +10,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence, FailedGuard, RejectionDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
+from kubeproof.impl.release import Release
 
 
 class Reader(Protocol):
@@ -38,6 +39,13 @@ class Checker(Protocol):
 
     def judged(self) -> Iterable[Named]:
         """The properties for which the recording has enough data."""
+
+
+@runtime_checkable
+class OfRelease(Protocol):
+    """A checker that compares a recording with the reference, as that behaves in a release of Kubernetes."""
+
+    release: Release
 
 
 @runtime_checkable
@@ -87,6 +95,8 @@ class Format(NamedTuple):
     open_by_rules: Mapping[str, Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker]]] = {}
     takes_clock_skew: bool = False
     takes_cache_lag: bool = False
+    takes_release: bool = False
+    """Whether `open` and `remark` have the further argument `release`: the reference then stands in for that Kubernetes."""
 
 
 class Violation(NamedTuple):

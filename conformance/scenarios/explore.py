@@ -194,6 +194,8 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         expected_property=scenario.property,
         as_expected=as_expected,
     )
+    if release := scenario.find_release():
+        found.details.release = release.label
     return found.result(name, [*coverage.property_ids(model), *specs, *goals], time.perf_counter() - begun)
 
 

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from kubeproof.conformance.run.details.exploration import ExplorationDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.names import unknown_value
+from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.scenarios.scenario import load
@@ -52,6 +53,7 @@ class Table:
             if hazard not in HAZARDS:
                 raise InvalidInput("--forbid", None, unknown_value(hazard, HAZARDS))
         self.name = name
+        self.release = read_release(scenario.release)
         self.settings = settings
         self._how = replace(how, forbids=forbids)
         self.cells = {" ".join((name, *cell.settings)): cell for cell in _select_cells(settings)}

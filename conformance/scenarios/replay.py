@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from kubeproof.conformance.catalogue import SIMULATIONS, simulation_of
+from kubeproof.conformance.catalogue import OF_KUBERNETES, SIMULATIONS, simulation_of
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.replay import ReplayDetails
 from kubeproof.conformance.run.difference import Different
@@ -30,6 +30,7 @@ from kubeproof.conformance.scenarios.own_model import OwnModel, imported
 from kubeproof.conformance.scenarios.refine import map_for
 from kubeproof.conformance.systems.kubernetes.manifests import incidents
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import formats as manifests
+from kubeproof.impl.release import MIXED, Release
 
 REPLAY = "replay"
 
@@ -52,6 +53,8 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
         else:
             with nullcontext() if model is None else imported(model) as own:
                 _compare(path, run, _maker(path, run.header, limits, node, own), details)
+        if _is_of_kubernetes(run.header):
+            details.release = Release.parse(run.header.options.get("release") or MIXED).label
     except Different as different:
         verdict, broken, message = Verdict.VIOLATED, REPLAY, str(different)
         details |= ReplayDetails(line=different.line, field=different.field, expected=different.expected, seen=different.seen)
@@ -61,6 +64,10 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     except LimitReached as limit:
         verdict, message = Verdict.UNKNOWN, str(limit)
     return Result(path, REPLAY, verdict, broken, message, time.perf_counter() - begun, details)
+
+
+def _is_of_kubernetes(header: Header) -> bool:
+    return header.system in (*OF_KUBERNETES, incidents.SYSTEM) or header.options.get("simulation") == "cluster"
 
 
 def _compare(path: str, run: RunReader[Event], maker: Maker, details: ReplayDetails) -> None:

@@ -39,4 +39,6 @@ def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, f
         found.message = str(limit)
     found.details.bounds = coverage.bounds(scenario, model, walker.dropped)
     found.details |= ExplorationDetails(walked=walker.taken, local_steps=walker.local_steps, seed=seed)
+    if release := scenario.find_release():
+        found.details.release = release.label
     return found.result(name, [*coverage.property_ids(model), *scenario.refines], time.perf_counter() - begun)

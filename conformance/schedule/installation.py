@@ -22,6 +22,7 @@ from kubeproof.conformance.systems.kubernetes.objects.fields import HOSTNAME, ZO
 from kubeproof.conformance.systems.kubernetes.objects.references import Ref
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client import requests
 from kubeproof.impl.client.manager import ControllerManager
 from kubeproof.impl.client.requests import PERSISTENT_VOLUME_CLAIMS, PERSISTENT_VOLUMES, PODS, REPLICA_SETS, Object
@@ -36,6 +37,7 @@ from kubeproof.impl.controllers.replica_set import replica_set, replication_cont
 from kubeproof.impl.controllers.resource_quota import resource_quota
 from kubeproof.impl.controllers.stateful_set import stateful_set
 from kubeproof.impl.controllers.volume_binder import volume_binder
+from kubeproof.impl.release import Release
 from kubeproof.impl.scheduler.framework import Decision, NodeInfo, ObjectInfo, PodInfo, Snapshot
 from kubeproof.impl.scheduler.plugins.claims import class_name
 from kubeproof.impl.scheduler.plugins.volume_binding import VolumeBinding
@@ -76,20 +78,20 @@ def snapshot_of(objects: Iterable[Found]) -> Snapshot:
     return Snapshot.of_lists(lists)
 
 
-def install(change: Change, decide: Callable[[PodInfo, Snapshot], Decision], limits: Limits) -> Installed:
+def install(change: Change, decide: Callable[[PodInfo, Snapshot], Decision], limits: Limits, release: Release) -> Installed:
     """Apply a manifest, with a function that decides about a pod. Raises InvalidInput and LimitReached."""
-    return _Installation(change, decide, limits).run()
+    return _Installation(change, decide, limits, release).run()
 
 
 class _Installation:
-    def __init__(self, change: Change, decide: Callable[[PodInfo, Snapshot], Decision], limits: Limits) -> None:
+    def __init__(self, change: Change, decide: Callable[[PodInfo, Snapshot], Decision], limits: Limits, release: Release) -> None:
         self._change = change
         self._decide = decide
         self._limits = limits
         self._now = BEGIN
         self._pending = 0
         self._result = Installed()
-        self._server = Alone(lambda: timestamp(self._now), Random(0), libraries=LIBRARIES)
+        self._server = Alone(lambda: timestamp(self._now), Random(0), libraries=LIBRARIES, settings=Settings(release=release))
         self._workloads = {each.ref: number for number, each in enumerate(change.workloads)}
         self._running = {each.ref for each in change.stored if each.kind.name == "Pod" and each.value["spec"].get("nodeName")}
         self._fixed = snapshot_of([*change.others, *[each for each in change.stored if each.kind.name != "Pod"]])
@@ -98,7 +100,7 @@ class _Installation:
         # This one watches every kind, which takes a while.
         controllers += [resource_quota(DEFAULT)] * any("hard" in each.value.get("spec", {}) for each in change.stored)
         prepare(self._server, change)
-        self._manager = ControllerManager(controllers, self._handle, lambda: None)
+        self._manager = ControllerManager(controllers, self._handle, lambda: None, release=release)
         self._processes = Processes(self._handle, lambda: self._now)
         self._processes.start("kube-controller-manager", lambda _handle, _notify: self._manager)
 

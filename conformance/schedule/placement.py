@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.admission import invalid
 from kubeproof.conformance.systems.kubernetes.inputs.decoding import Decoder, Found, template_of
 from kubeproof.conformance.systems.kubernetes.inputs.files import read_manifests
 from kubeproof.conformance.systems.kubernetes.objects.sentences import listed
+from kubeproof.impl.release import MIXED, Release
 from kubeproof.impl.scheduler.framework import (
     CycleState,
     Decision,
@@ -75,6 +76,7 @@ def place(
     plugins: str | None = None,
     *,
     without_bugs: bool = False,
+    release: Release = MIXED,
 ) -> Result:
     """Decide where pods would go. `wanted` is the name of one in the cluster, or a file with manifests. Raises InvalidInput.
 
@@ -82,7 +84,7 @@ def place(
     bugs of kube-scheduler, as it is to predict what that does.
     """
     begun = time.perf_counter()
-    decoder = Decoder(is_strict=False)
+    decoder = Decoder(is_strict=False, release=release)
     try:
         cluster = decoder.decoded(read_manifests(files, limits))
         manifest = _manifest(wanted, cluster, decoder, limits)
@@ -90,13 +92,15 @@ def place(
             raise InvalidInput("--cluster", None, "expected the nodes of a cluster, too: kubectl get nodes,pods -A -o json")
         workloads = [each for each in manifest if template_of(each.value)]
         with redirect_stdout(sys.stderr), configured(config, plugins, limits) as configuration:
-            profiles = [each._replace(bugs=CORRECT) if without_bugs else each for each in configuration.profiles]
+            profiles = [
+                each._replace(bugs=CORRECT) if without_bugs else each for each in configuration.with_release(release).profiles
+            ]
             decide = partial(_decide, wanted, profiles)
             if len(workloads) == 1 and _is_admitted_pod(workloads[0], cluster):
                 installed = _placed_anew(workloads[0], [*cluster, *manifest], decide)
             else:
                 change = change_of(cluster, manifest)
-                installed, workloads = install(change, decide, limits), change.workloads
+                installed, workloads = install(change, decide, limits, release), change.workloads
         limits.check()
     except LimitReached as limit:
         return Result(wanted, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)
@@ -107,6 +111,7 @@ def place(
     details.pods = [
         PlacedPod(str(each.workload), _name(each), each.decision.node or None) for each in installed.attempts.values()
     ]
+    details.release = release.label
     details.ignored = dict(decoder.ignored)
     broken = SCHEDULABLE if verdict is Verdict.VIOLATED else None
     return Result(wanted, KIND, verdict, broken, message, time.perf_counter() - begun, details)

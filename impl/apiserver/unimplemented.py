@@ -114,9 +114,9 @@ class Unimplemented(Admission):
     def validate(self, write: Write, context: Context) -> Operation[None]:
         kind, subresource = write.target.kind, write.target.subresource
         if write.value is not None:
-            context.warnings += _warnings(write.value, kind.resource, subresource, kind.name, context)
+            context.warnings += list_warnings(write.value, kind.resource, subresource, kind.name, context)
             if kind.resource in TEMPLATES and not subresource:
-                context.warnings += _warnings(template_of(write.value, kind.resource), "pods", "", "Pod", context)
+                context.warnings += list_warnings(template_of(write.value, kind.resource), "pods", "", "Pod", context)
             # Simulated clusters keep their requests to the store, on which their seeds depend.
             if kind.resource == "pods" and write.old is None and not context.is_simulated:
                 yield from _warn_of_missing(write.value, context)
@@ -143,7 +143,8 @@ def _required(spec: Object) -> Iterator[tuple[str, str]]:
                 yield REFERENCES[field], reference.get("secretName") or reference.get("name", "")
 
 
-def _warnings(value: Object, resource: str, subresource: str, kind: str, context: Context) -> Iterator[str]:
+def list_warnings(value: Object, resource: str, subresource: str, kind: str, context: Context) -> Iterator[str]:
+    """Yield a warning for each gap that an object meets."""
     for gap in _gaps(resource, subresource, context.is_simulated):
         if not gap.field or any(map(gap.applies, _values(value, gap.field))):
             yield gap.warning(kind)

@@ -14,6 +14,7 @@ from kubeproof.impl.apiserver.names import PATH_SEGMENT
 from kubeproof.impl.apiserver.paths import Target
 from kubeproof.impl.apiserver.storage import Operation
 from kubeproof.impl.apiserver.strategy import Kind, Object, Strategy
+from kubeproof.impl.apiserver.unimplemented import list_warnings
 from kubeproof.impl.apiserver.writes import read
 
 HOUR = 3600
@@ -37,6 +38,7 @@ def request_token(admission: Admission, target: Target, request: Request, contex
         raise method_not_allowed()
     wanted = object_of(request, Target(TOKEN_REQUEST, target.namespace), context)
     yield from admitted(admission, target, wanted, context)
+    context.warnings += list_warnings(wanted, target.kind.resource, target.subresource, TOKEN_REQUEST.name, context)
     metadata, spec = wanted["metadata"], wanted["spec"]
     if (metadata.get("name") or target.name) != target.name:
         cause = invalid_value("metadata.name", metadata["name"], "must match the service account name if specified")

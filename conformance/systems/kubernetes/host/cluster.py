@@ -13,7 +13,9 @@ from random import Random
 from kubeproof.conformance.systems.kubernetes.host.driver import Processes
 from kubeproof.conformance.systems.kubernetes.host.server import ReportingServer
 from kubeproof.conformance.systems.kubernetes.objects.writes import Write
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.release import MIXED, Release
 
 BEGIN = 1_767_225_600.0
 """2026-01-01T00:00:00Z"""
@@ -27,12 +29,14 @@ UNNOTICED = "leases", "events"
 class Cluster(Processes):
     """An API server and named processes. The clock advances only after all work that is due has been done."""
 
-    def __init__(self, seed: int = 0) -> None:
+    def __init__(self, seed: int = 0, release: Release = MIXED) -> None:
         self.now = BEGIN
         self.writes: MutableSequence[Write] = []
         """All writes, except those of `UNNOTICED`."""
         self._changed_at = self.now
-        self.send = ReportingServer(lambda: timestamp(self.now), Random(seed), self._note).handle
+        self.send = ReportingServer(
+            lambda: timestamp(self.now), Random(seed), self._note, settings=Settings(release=release)
+        ).handle
         super().__init__(self.send, lambda: self.now, rounds_max=ROUNDS_MAX)
 
     def _note(self, write: Write) -> None:

@@ -21,6 +21,7 @@ import msgspec
 from kubeproof.conformance.run.details.manifests import ManifestsDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.names import unknown_value
+from kubeproof.conformance.run.releases import read_release
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.systems.kubernetes.inputs.applications import Application, find_applications, find_predecessor
 from kubeproof.conformance.systems.kubernetes.inputs.documents import Printed
@@ -170,6 +171,7 @@ def _check_application(
         strict=settings.strict,
         scores=settings.scores,
         seed=settings.seed,
+        release=read_release(settings.release),
         change=inputs.change,
         forbidden=tuple(dict.fromkeys(settings.forbid)),
     )
@@ -258,6 +260,7 @@ def read_application(
         resources=[kind.plural for invariant in invariants for kind in invariant.resolved(READABLE).kinds],
         is_strict=not settings.ignore_unknown_fields,
         kinds=settings.kinds,
+        release=read_release(settings.release),
     )
     skipped = [f"files that are no manifests: {_name_some(application.skipped)}"] if application.skipped else []
     return replace(inputs, application=application, not_modelled=(*inputs.not_modelled, *skipped))

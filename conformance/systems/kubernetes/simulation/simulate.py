@@ -18,6 +18,7 @@ from kubeproof.conformance.run.details.evidence import Evidence, RejectionDetail
 from kubeproof.conformance.run.details.simulation import SimulationDetails
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.properties import judged_as
+from kubeproof.conformance.run.releases import GivenRelease
 from kubeproof.conformance.run.run import LineSink
 from kubeproof.conformance.run.simulation import Outcome, simulated
 from kubeproof.conformance.run.verdict import Result, Verdict
@@ -70,12 +71,14 @@ def simulate(
     topology: str = "stacked",
     bug: Collection[str] = (),
     workload: Collection[str] = (),
+    release: GivenRelease = None,
     out: str | None = None,
     limits: Limits | None = None,
 ) -> Result:
     """Simulate a cluster and check it. The Run is written to `out`; a violation is always kept. Raises InvalidInput."""
-    plan = plan_of(masters, nodes, seed, faults, topology, bug, workload)
-    return simulated("cluster", SimulationDetails(**plan._asdict()), partial(run_into, plan), out, limits)
+    plan = plan_of(masters, nodes, seed, faults, topology, bug, workload, release=release)
+    parameters = SimulationDetails(**plan._asdict() | {"release": plan.release.label})
+    return simulated("cluster", parameters, partial(run_into, plan), out, limits)
 
 
 def remake(options: Mapping[str, object]) -> Callable[[Limits, LineSink], object] | None:
@@ -102,7 +105,7 @@ class _Simulation:
         is_external = plan.topology == "external"
         bugs = switched_on(plan.bugs)
         nodes = plan.nodes + sum(workload.spare_nodes for workload in workloads.values())
-        options = Options(plan.masters, nodes, is_external, bugs, times=SHORT, flags=flags)
+        options = Options(plan.masters, nodes, is_external, bugs, times=SHORT, flags=flags, release=plan.release)
         self._cluster = Cluster(self._world, options, self._recording)
         if "upgrade" in plan.faults:
             for machine in self._cluster.masters:

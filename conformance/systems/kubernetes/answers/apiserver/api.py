@@ -35,10 +35,12 @@ from kubeproof.impl.apiserver.access import Access, Authorization
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.list_options import list_options
 from kubeproof.impl.apiserver.messages import Request
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.storage import is_exact
 from kubeproof.impl.apiserver.watch import Event, Watch
 from kubeproof.impl.apiserver.webhook_calls import Webhooks
 from kubeproof.impl.client.times import timestamp
+from kubeproof.impl.release import MIXED, Release
 
 JSON = "application/json"
 
@@ -88,12 +90,14 @@ class OpenWatch(NamedTuple):
 class ApiChecker(ComparingChecker):
     """Checks the responses in order. `events` counts the accepted lines."""
 
-    def __init__(self, authorization: Authorization = "AlwaysAllow") -> None:
+    def __init__(self, authorization: Authorization = "AlwaysAllow", release: Release = MIXED) -> None:
         super().__init__(SAME_ANSWERS, "the trace has no response")
         seconds = count(BEGIN + 1)
         self._clock: Callable[[], str] = lambda: timestamp(next(seconds))
         """A second passes with each reading."""
-        self._server = Alone(self._clock, Random(0), libraries=LIBRARIES, access=Access(authorization))
+        self.release = release
+        settings = Settings(release=release)
+        self._server = Alone(self._clock, Random(0), libraries=LIBRARIES, access=Access(authorization), settings=settings)
         self._answers: dict[int, Any] = {}
         self._watches: dict[str, OpenWatch] = {}
         self._comparison = Comparison()

@@ -16,7 +16,7 @@ from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import run_format
 from kubeproof.conformance.run.verdict import shortened
-from kubeproof.impl.release import MIXED
+from kubeproof.impl.release import MIXED, Release
 
 NAME = "kubernetes-answers"
 BEGINS = '"format":"kubernetes-answers" (recorded answers of Kubernetes)'
@@ -40,10 +40,10 @@ def is_of(component: str) -> Callable[[bytes], bool]:
     return lambda line: (header := _header(line)).format == NAME and header.of == component
 
 
-def remark(line: bytes) -> str:
+def remark(line: bytes, release: Release = MIXED) -> str:
     """Return a note if the recording is of another Kubernetes version, whose fields and defaults may differ legitimately."""
     recorded = str(_header(line).kubernetes or "")
-    minor = f"v{MIXED.api}"
+    minor = f"v{release.api}"
     if not recorded or f"{recorded}.".startswith(f"{minor}."):
         return ""
     return f"the responses are those of Kubernetes {shortened(recorded)}, the reference gives those of {minor}"
@@ -56,12 +56,12 @@ def _open_storage(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[
     return LineReader(path, blocks, Step, Header), StorageChecker()
 
 
-def _open_api(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+def _open_api(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release = MIXED) -> tuple[Reader, Checker]:
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, ApiHeader, Exchange
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import LineReader
 
     reader = LineReader(path, blocks, Exchange, ApiHeader)
-    return reader, ApiChecker(reader.header.authorization)
+    return reader, ApiChecker(reader.header.authorization, release)
 
 
 def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, cache_lag_s: float | None = None) -> tuple[Reader, Checker]:
@@ -73,5 +73,5 @@ def _open_run(path: str, blocks: Iterator[bytes], _limits: Limits, cache_lag_s: 
 FORMATS = (
     run_format("apiserver", _open_run)._replace(takes_cache_lag=True),
     Format(NAME, is_of("storage"), _open_storage, BEGINS),
-    Format(NAME, is_of("api"), _open_api, BEGINS, remark=remark),
+    Format(NAME, is_of("api"), _open_api, BEGINS, remark=remark, takes_release=True),
 )

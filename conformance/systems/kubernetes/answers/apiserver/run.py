@@ -48,9 +48,11 @@ from kubeproof.conformance.systems.kubernetes.rules.rule import BODIES
 from kubeproof.impl.apiserver import messages, storage
 from kubeproof.impl.apiserver.access import Access
 from kubeproof.impl.apiserver.custom.converted_watch import ConvertedWatch
+from kubeproof.impl.apiserver.settings import Settings
 from kubeproof.impl.apiserver.watch import Event as Change
 from kubeproof.impl.apiserver.watch import Watch
 from kubeproof.impl.apiserver.webhook_calls import Call, Calls, Result, Webhooks, until_calls
+from kubeproof.impl.release import MIXED
 
 
 def open_run(path: str, blocks: Iterator[bytes], cache_lag_s: float | None = None) -> tuple[RunReader[Event], RunChecker]:
@@ -116,7 +118,11 @@ class RunChecker(ComparingChecker):
         access = Access(options.authorization, options.admin_token_sha256)
         self._lag_s = lag_s
         self._monitor = Monitor(Checker(rules_with(BODIES)), History(skew_s=SKEW_S))
-        self._server = ReportingServer(lambda: self._time, Random(options.seed), self._monitor.add, access=access)
+        self.release = options.release or MIXED
+        settings = Settings(release=self.release)
+        self._server = ReportingServer(
+            lambda: self._time, Random(options.seed), self._monitor.add, access=access, settings=settings
+        )
         self._monitor.checked.clear()  # The objects that every cluster has are not in the Run.
         self._requests: dict[int, tuple[int, messages.Request]] = {}
         """The requests that have no response yet, with their lines."""

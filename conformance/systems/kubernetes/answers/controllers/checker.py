@@ -45,6 +45,7 @@ from kubeproof.impl.client.process import Handle
 from kubeproof.impl.client.requests import NAMESPACES, create, get
 from kubeproof.impl.cloud import USER_AGENT, Cloud, cloud_controllers
 from kubeproof.impl.controllers import Options, controllers
+from kubeproof.impl.release import MIXED, Release
 
 RECORDED_WITH = Options(
     node_monitor_period=0.5,
@@ -83,17 +84,18 @@ class Difference(Mismatch):
 class ControllersChecker(ComparingChecker):
     """Takes the steps in order. `events` counts those after which all is the same."""
 
-    def __init__(self, header: ControllersHeader) -> None:
+    def __init__(self, header: ControllersHeader, release: Release = MIXED) -> None:
         super().__init__(SAME_AT_REST, "no step has a converged object, a write, or a request to a listed kind")
         self._header = header
-        self._cluster = Cluster()
+        self.release = release
+        self._cluster = Cluster(release=release)
         self._names = Names()
         self._roles = {*map(uid, self._list("ClusterRole"))}
         """The UIDs of the built-in ClusterRoles, which recordings omit."""
         self._user = User(self._cluster, self._names, header.namespaces[0], new_cloud(NODES) if header.cloud else None)
         for namespace in header.namespaces:
             self._cluster.send(create(NAMESPACES.path(""), {"metadata": {"name": namespace}}))
-        self._cluster.start("kube-controller-manager", _controller_manager)
+        self._cluster.start("kube-controller-manager", partial(_controller_manager, release))
         self._cluster.start("scheduler", BINDER)
         if self._user.cloud:
             self._cluster.start(USER_AGENT, partial(_cloud_controller_manager, self._user.cloud))
@@ -245,5 +247,5 @@ def _cloud_controller_manager(cloud: Cloud, handle: Handle, notify: Any) -> Cont
     return ControllerManager(cloud_controllers(cloud, options), handle, notify, USER_AGENT)
 
 
-def _controller_manager(handle: Handle, notify: Any) -> ControllerManager:
-    return ControllerManager(controllers(RECORDED_WITH), handle, notify)
+def _controller_manager(release: Release, handle: Handle, notify: Any) -> ControllerManager:
+    return ControllerManager(controllers(RECORDED_WITH), handle, notify, release=release)

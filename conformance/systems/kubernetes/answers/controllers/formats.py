@@ -11,14 +11,15 @@ from collections.abc import Iterator
 from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import BEGINS, NAME, is_of, remark
+from kubeproof.impl.release import MIXED, Release
 
 
-def _open(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+def _open(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release = MIXED) -> tuple[Reader, Checker]:
     from kubeproof.conformance.systems.kubernetes.answers.controllers.checker import ControllersChecker
     from kubeproof.conformance.systems.kubernetes.answers.controllers.recording import StepReader
 
     reader = StepReader(path, blocks)
-    return reader, ControllersChecker(reader.header)
+    return reader, ControllersChecker(reader.header, release)
 
 
-FORMATS = (Format(NAME, is_of("controllers"), _open, BEGINS, remark=remark),)
+FORMATS = (Format(NAME, is_of("controllers"), _open, BEGINS, remark=remark, takes_release=True),)

@@ -15,8 +15,10 @@ from kubeproof.conformance.systems.kubernetes.answers.comparing import Agreement
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.cluster import Cluster, read
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.decisions import decide
 from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import FIELDS, Case, SchedulerHeader, facts
+from kubeproof.impl.release import MIXED, Behaviour, Release
 from kubeproof.impl.scheduler.framework import PodInfo
 from kubeproof.impl.scheduler.plugins import DEFAULT_PROFILE
+from kubeproof.impl.scheduler.plugins.node_declared_features import NodeDeclaredFeatures
 
 MISSING_FILTER = "DynamicResources"
 """It is about claims of devices, which the reference does not support."""
@@ -26,13 +28,16 @@ SAME_DECISIONS = Agreement("same_decisions", "Every decision is one that the ref
 class DecisionChecker(ComparingChecker):
     """Checks the cases in order. `events` counts those that are accepted."""
 
-    def __init__(self, path: str, header: SchedulerHeader) -> None:
+    def __init__(self, path: str, header: SchedulerHeader, release: Release = MIXED) -> None:
         filters = [plugin.name for plugin in DEFAULT_PROFILE.filter]
+        if not release.has(Behaviour.DECLARED_FEATURES_REQUIRED) and NodeDeclaredFeatures.name not in header.filters:
+            filters.remove(NodeDeclaredFeatures.name)
         if [name for name in header.filters if name != MISSING_FILTER] != filters:
             problem = f"filters: expected {', '.join(filters)}, got {', '.join(header.filters)}"
             raise InvalidInput(path, 1, problem)
         super().__init__(SAME_DECISIONS, "the trace has no decision")
-        self._profile = DEFAULT_PROFILE._replace(weights=header.weights)
+        self._profile = DEFAULT_PROFILE._replace(weights=header.weights, release=release)
+        self.release = release
         self._cluster: Cluster | None = None
 
     def take(self, line: int, case: Case) -> None:

@@ -11,15 +11,16 @@ from collections.abc import Iterator
 from kubeproof.conformance.run.format import Checker, Format, Reader
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.formats import BEGINS, NAME, is_of, remark
+from kubeproof.impl.release import MIXED, Release
 
 
-def _open(path: str, blocks: Iterator[bytes], _limits: Limits) -> tuple[Reader, Checker]:
+def _open(path: str, blocks: Iterator[bytes], _limits: Limits, release: Release = MIXED) -> tuple[Reader, Checker]:
     from kubeproof.conformance.systems.kubernetes.answers.apiserver.lines import LineReader
     from kubeproof.conformance.systems.kubernetes.answers.scheduler.checker import DecisionChecker
     from kubeproof.conformance.systems.kubernetes.answers.scheduler.recording import Case, SchedulerHeader
 
     reader = LineReader(path, blocks, Case, SchedulerHeader)
-    return reader, DecisionChecker(path, reader.header)
+    return reader, DecisionChecker(path, reader.header, release)
 
 
-FORMATS = (Format(NAME, is_of("scheduler"), _open, BEGINS, remark=remark),)
+FORMATS = (Format(NAME, is_of("scheduler"), _open, BEGINS, remark=remark, takes_release=True),)

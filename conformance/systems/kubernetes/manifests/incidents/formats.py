@@ -14,6 +14,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.run import Event, RunReader, run_format
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.systems.kubernetes.manifests.incidents import SYSTEM
+from kubeproof.impl.release import MIXED, Release
 
 
 def replayed(path: str, run: RunReader[Event], limits: Limits) -> ReplayDetails:
@@ -34,12 +35,14 @@ def _reproduce_violation(path: str, run: RunReader[Event], limits: Limits) -> tu
 
 def _judge(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
     """A Run that happens again violates its property. Any other is no record of a cluster, and so invalid."""
+    run = RunReader[Event](path, Event, blocks)
     try:
-        found, events = _reproduce_violation(path, RunReader(path, Event, blocks), limits)
+        found, events = _reproduce_violation(path, run, limits)
     except Different as different:
         raise InvalidInput(path, different.line, f"the Run does not happen again: {different.problem}") from None
     violation = Violation(found.property, found.message, found.evidence)
-    return Judged(events, {violation.property: Verdict.VIOLATED}, [violation], details=CheckDetails(violations=[found]))
+    details = CheckDetails(violations=[found], release=Release.parse(run.header.options.get("release", MIXED)).label)
+    return Judged(events, {violation.property: Verdict.VIOLATED}, [violation], details=details)
 
 
 FORMATS = (run_format(SYSTEM, _judge),)

@@ -73,6 +73,7 @@ def check_manifests(
     chart = inputs.application.chart if inputs.application else None
     notes = [note for each in outcomes for note in _list_notes(each, problem)]
     basis = ManifestsDetails(
+        release=problem.release.label,
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
         notes=[*inputs.notes, *_remarks(dict.fromkeys([*notes, *exploration.notes]))],
         assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],

@@ -27,6 +27,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.outcomes import Countere
 from kubeproof.conformance.systems.kubernetes.manifests.problem import READABLE, Change, Problem, Scores
 from kubeproof.conformance.systems.kubernetes.objects.confidential import Concealer
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref, ref_of
+from kubeproof.impl.release import MIXED, Release
 
 OBJECT = "object"
 OLD_OBJECT = "old_object"
@@ -59,6 +60,7 @@ class _Options(Struct, forbid_unknown_fields=True):
     invariants: tuple[_Invariant, ...] = ()
     places: tuple[_StoredPlace, ...] = ()
     change: Change = Change()
+    release: Release = MIXED
 
 
 class _Metadata(Struct):
@@ -103,6 +105,7 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
         ),
         tuple(_StoredPlace(*structs.astuple(place)) for place in places),
         problem.change,
+        problem.release,
     )
     concealer = Concealer(lambda field: any(each.may_read(*field) for each in problem.invariants))
     objects = [
@@ -158,7 +161,14 @@ def _problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem
     resolved = tuple(each.resolved(READABLE) for each in invariants)
     # Every violation is one of the strict problem, too.
     return Problem(
-        tuple(objects), tuple(old) or None, resolved, options.single_replicas, options.scores, change=options.change, strict=True
+        tuple(objects),
+        tuple(old) or None,
+        resolved,
+        options.single_replicas,
+        options.scores,
+        change=options.change,
+        strict=True,
+        release=options.release,
     )
 
 

@@ -17,6 +17,7 @@ from kubeproof.conformance.systems.kubernetes.scripted.execution import Executio
 from kubeproof.conformance.systems.kubernetes.scripted.script import Script
 from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.requests import collection_of
+from kubeproof.impl.release import MIXED, Behaviour, Release
 
 TABLE = Path(__file__).parent / "released_requests.tsv"
 COMPONENTS = ("kube-controller-manager", "cloud-controller-manager", "kube-scheduler")
@@ -54,10 +55,11 @@ class Row(NamedTuple):
     source: str
 
 
-def read_table() -> list[Row]:
-    """Return the rows of the table."""
+def read_table(release: Release = MIXED) -> list[Row]:
+    """Return the rows of the table that apply to a release."""
     lines = [line.split("\t") for line in TABLE.read_text().splitlines() if line and not line.startswith("#")]
-    return [Row(Shape(*fields), sent_by, source) for *fields, sent_by, source in lines[1:]]
+    lacking = tuple(f"{behaviour.name}:" for behaviour in Behaviour if not release.has(behaviour))
+    return [Row(Shape(*fields), sent_by, source) for *fields, sent_by, source in lines[1:] if not source.startswith(lacking)]
 
 
 def derive_shape(user_agent: str, verb: str, resource: str, subresource: str, body: Any) -> Shape | None:

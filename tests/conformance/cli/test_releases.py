@@ -1,0 +1,152 @@
+"""A release reaches the reference from the command line, from files and from Python, and its results and Runs name it."""
+
+import json
+import subprocess
+from pathlib import Path
+
+import pytest
+
+import kubeproof
+from kubeproof.conformance.cli.main import main
+from kubeproof.conformance.envtest.feature_gates import find_supported_values
+from kubeproof.conformance.operators.plan import read_plan
+from kubeproof.impl.release import MIXED, Release
+
+DATABASE = """
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: db}
+spec:
+  replicas: 2
+  podManagementPolicy: Parallel
+  updateStrategy: {rollingUpdate: {maxUnavailable: 2}}
+  selector: {matchLabels: {app: db}}
+  template:
+    metadata: {labels: {app: db}}
+    spec: {containers: [{name: db, image: db}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: db}
+spec: {selector: {app: db}, ports: [{port: 80}]}
+"""
+NODE = "{apiVersion: v1, kind: Node, metadata: {name: a}, status: {allocatable: {cpu: 1, memory: 1Gi, pods: 9}}}"
+STEPS = "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]\n"
+ROLLOUT = "manifests db.yaml --event rollout --jobs 1 --no-suggestions"
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("db.yaml").write_text(DATABASE)
+
+
+@pytest.fixture
+def run(capfd, monkeypatch):
+    """Return a function that runs a command, and returns its exit code and its output."""
+
+    def run(command):
+        monkeypatch.setattr("sys.argv", ["kubeproof", *command.split()])
+        with pytest.raises(SystemExit) as ended:
+            main()
+        return ended.value.code, "".join(capfd.readouterr())
+
+    return run
+
+
+@pytest.fixture
+def results(run):
+    return lambda command: [json.loads(line) for line in run(f"{command} --json")[1].splitlines() if line.startswith("{")]
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["explore failover", ROLLOUT, "simulate cluster", "serve", "envtest", "operator a", "conform scheduler", "verify", "check a"],
+)
+def test_an_unsupported_release_is_one_line(run, command):
+    code, output = run(f"{command} --release 1.33")
+    assert (code, output.count("\n")) == (3, 1)
+    assert "--release: expected 1.34, " in output
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "command"),
+    [
+        ("own.yaml", "system: failover\nrelease: 1.33", "explore own.yaml"),
+        ("own.yaml", "system: register\nrelease: 1.34", "explore own.yaml"),
+        ("plan.yaml", f"{STEPS}release: 1.33", "operator plan.yaml -- true"),
+        ("kubeproof.toml", 'explore = ["failover"]\nrelease = 1.33', "verify"),
+    ],
+)
+def test_a_wrong_release_in_a_file_has_its_line(run, name, text, command):
+    Path(name).write_text(text)
+    code, output = run(command)
+    assert code == 3
+    assert f"{name}:2" in output
+
+
+def test_a_hazard_of_one_release_replays(run, results):
+    [result] = results("explore failover --set replicas=2 deletions=0 --release v1.34.2 --forbid overcommitted_node")
+    assert (result["verdict"], result["release"]) == ("violated", "1.34")
+    code, output = run(f"replay {result['counterexample']}")
+    assert code == 0
+    assert "Kubernetes 1.34" in output
+
+
+def test_manifests_have_the_verdict_of_their_release(results):
+    [old] = results(f"{ROLLOUT} --release 1.36")
+    assert (old["verdict"], old["release"]) == ("holds", "1.36")
+    assert any("ignored maxUnavailable" in text for text in old["assumptions_made"])
+    [new] = results(f"{ROLLOUT} --release 1.37 --out runs")
+    [replayed] = results(f"replay {next(Path('runs').rglob('*.ndjson'))}")
+    assert (new["verdict"], replayed["verdict"], replayed["release"]) == ("violated", "holds", "1.37")
+
+
+def test_a_gated_field_is_unknown_before_its_release_and_named_in_it(run):
+    Path("db.yaml").write_text(DATABASE.replace("spec: {containers", "spec: {evictionResponders: [], containers"))
+    assert "evictionResponders: unknown field" in run(ROLLOUT)[1]
+    assert "ignored evictionResponders" in run(f"{ROLLOUT} --release 1.37")[1]
+
+
+def test_the_nearest_release_counts(results):
+    Path("own.yaml").write_text("system: failover\nrelease: 1.35")
+    Path("kubeproof.toml").write_text(
+        'release = 1.34\nexplore = ["failover", "own.yaml"]\n'
+        'manifests = [{files = ["db.yaml"], events = ["install"], release = 1.36}]'
+    )
+    assert [result["release"] for result in results("verify")] == ["1.36", "1.34", "1.35"]
+    assert [result["release"] for result in results("verify --release 1.37")] == ["1.37"] * 3
+
+
+def test_a_placement_names_the_release_or_the_mix(results):
+    Path("node.yaml").write_text(NODE)
+    command = "schedule --cluster node.yaml --pod db.yaml"
+    assert [results(command + option)[0]["release"] for option in ("", " --release 1.35")] == [MIXED.label, "1.35"]
+
+
+@pytest.mark.long
+def test_a_simulation_replays_in_its_release(results):
+    [result] = results("simulate cluster --masters 2 --nodes 2 --faults restart --release 1.34 --out run.ndjson")
+    [replayed] = results("replay run.ndjson")
+    assert [(each["verdict"], each["release"]) for each in (result, replayed)] == [("holds", "1.34")] * 2
+    assert "terminatingReplicas" not in Path("run.ndjson").read_text()
+
+
+def test_a_served_run_is_checked_in_its_release(results):
+    with kubeproof.serve("db.yaml", nodes=1, release=1.34, out="run.ndjson"):
+        pass
+    [result] = results("check run.ndjson")
+    assert (result["verdict"], result["release"]) == ("holds", "1.34")
+    assert "v1.34.3" in Path("run.ndjson").read_text()
+
+
+def test_a_plan_gives_its_release_to_the_cluster():
+    Path("plan.yaml").write_text(f"{STEPS}release: 1.35")
+    assert read_plan("plan.yaml").operator(["true"]).release is Release.V1_35
+
+
+def test_envtest_has_the_version_and_the_gates_of_its_release(run):
+    run("envtest assets --release 1.34")
+    assert subprocess.check_output(["assets/kube-apiserver", "--version"], text=True) == "Kubernetes v1.34.3\n"
+    values = [find_supported_values("MaxUnavailableStatefulSet", release) for release in (Release.V1_34, Release.V1_37, MIXED)]
+    assert values == [{False}, {True}, {False, True}]

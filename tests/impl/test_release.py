@@ -1,0 +1,360 @@
+"""Each row of the table of releases has an experiment, whose outcome differs between releases with and without it."""
+
+import json
+from functools import partial
+from random import Random
+
+import pytest
+
+from kubeproof.conformance.catalogue import known_bugs
+from kubeproof.conformance.run.limits import Limits
+from kubeproof.conformance.scenarios.explore import explore
+from kubeproof.conformance.systems.kubernetes.host.cluster import Cluster
+from kubeproof.impl.apiserver.access import Access
+from kubeproof.impl.apiserver.alone import Alone
+from kubeproof.impl.apiserver.messages import Request, Response
+from kubeproof.impl.apiserver.schema import types
+from kubeproof.impl.apiserver.settings import Settings
+from kubeproof.impl.client import requests
+from kubeproof.impl.client.manager import ControllerManager
+from kubeproof.impl.client.requests import DEPLOYMENTS, JOBS, NODES, PODS, REPLICA_SETS, STATEFUL_SETS
+from kubeproof.impl.control_plane import cluster as simulated
+from kubeproof.impl.control_plane.api_server import Unobserved
+from kubeproof.impl.controllers import controllers
+from kubeproof.impl.controllers.cron_job import cron_job
+from kubeproof.impl.controllers.options import no_time_zones
+from kubeproof.impl.election import Options, Signal
+from kubeproof.impl.release import GATED_FIELDS, MIXED, RELEASED_BUGS, SUPPORTED, Behaviour, Release
+from kubeproof.impl.scheduler import Scheduler
+from kubeproof.impl.scheduler.configuration import DEFAULT
+from kubeproof.impl.scheduler.framework import PodInfo, Snapshot, schedule
+from kubeproof.impl.sim.world import World
+from tests.impl.election.world import World as Electors
+
+WEB = {"app": "web"}
+CONTAINERS = {"containers": [{"name": "main", "image": "app"}]}
+WORKLOAD = {"selector": {"matchLabels": WEB}, "template": {"metadata": {"labels": WEB}, "spec": CONTAINERS}}
+NEW_TEMPLATE = {"template": {"metadata": {"annotations": {"version": "2"}}}}
+EXPERIMENTS = {}
+
+
+def experiment(behaviour, *, having, lacking):
+    """Register a function of the release, with its two outcomes."""
+
+    def register(function):
+        EXPERIMENTS[behaviour] = function, having, lacking
+        return function
+
+    return register
+
+
+@pytest.mark.parametrize("behaviour", Behaviour, ids=lambda behaviour: behaviour.name)
+def test_a_row_changes_what_the_reference_does(behaviour):
+    run, having, lacking = EXPERIMENTS[behaviour]
+    since = behaviour.value.since
+    assert run(since or MIXED) == having
+    assert run(SUPPORTED[SUPPORTED.index(since) - 1] if since else SUPPORTED[-1]) == lacking
+
+
+# ---- by model checking
+
+
+def explore_in(release, scenario, settings=""):
+    return explore(scenario, [*settings.split(), f"release={release}"], Limits())
+
+
+def reaches(release, hazard, settings):
+    hazards = explore_in(release, "failover", f"deletions=0 {settings}").details.observable
+    return next(bool(found.steps) for found in hazards if found.id == hazard)
+
+
+@experiment(Behaviour.SCHEDULER_STARTS_CONSISTENTLY, having=False, lacking=True)
+def crash_a_scheduler(release):
+    return reaches(release, "overcommitted_node", "replicas=2")
+
+
+@experiment(Behaviour.OWN_WRITES_AWAITED, having=False, lacking=True)
+def delay_the_cache_of_a_job(release):
+    return reaches(release, "repeated_work", "workload=job fault=none deletions=1")
+
+
+@experiment(Behaviour.EXISTING_JOBS_ADOPTED, having=1, lacking=0)
+def lose_the_status_of_a_cron_job(release):
+    cluster = Managed(release, cron_job(no_time_zones))
+    job = {"template": {"spec": CONTAINERS | {"restartPolicy": "Never"}}}
+    cluster.create(requests.CRON_JOBS, spec={"schedule": "* * * * *", "jobTemplate": {"spec": job}})
+    cluster.run_for(60)
+    cluster.patch(requests.CRON_JOBS, "web/status", status={"active": None, "lastScheduleTime": None})
+    return len(cluster.list(requests.CRON_JOBS)[0]["status"].get("active", ()))
+
+
+@experiment(Behaviour.NODE_LEASES_CONFIRMED, having="holds", lacking="violated")
+def delay_the_cache_of_leases(release):
+    return explore_in(release, "node-unseen-renewal").verdict.value
+
+
+@experiment(Behaviour.EXCLUDED_NAMESPACES_RESPECTED, having="holds", lacking="violated")
+def exclude_a_namespace(release):
+    return explore_in(release, "scheduler-excluded-namespace").verdict.value
+
+
+# ---- leader election
+
+
+def stop_leader(release, lease):
+    """Return a world whose leader was told to stop, with the options that a simulated component has for this Lease."""
+    cluster = simulated.Cluster(World(1), simulated.Options(masters=1, nodes=1, release=release), Unobserved())
+    options = cluster._election(0, lease)
+    world = Electors({"a": Options(release_on_cancel=options.release_on_cancel, release_retries=options.release_retries)})
+    world.start("a")
+    world.do("a", Signal.CANCEL)
+    return world
+
+
+@experiment(Behaviour.MANAGERS_RELEASE_LEASES, having="", lacking="a")
+def stop_a_controller_manager(release):
+    world = stop_leader(release, "kube-controller-manager")
+    world.exchange("a")
+    return world.holder
+
+
+@experiment(Behaviour.LEASE_RELEASE_RETRIED, having="", lacking="a")
+def write_a_lease_during_its_release(release):
+    world = stop_leader(release, "kube-scheduler")
+    world.serve("a")
+    world.lease = world.lease._replace(resource_version=world.lease.resource_version + 1)
+    world.exchange("a")
+    return world.holder
+
+
+# ---- controllers and the API server
+
+
+class Managed(Cluster):
+    """An API server and a controller manager, which converge after each write."""
+
+    def __init__(self, release, *further):
+        super().__init__(release=release)
+        self.start("manager", partial(ControllerManager, (*controllers(), *further), release=release))
+        self.run_for(1)
+
+    def write(self, request):
+        response = self.send(request)
+        assert response.code < 300, response.body
+        self.run_for(2)
+        return response
+
+    def create(self, resource, **fields):
+        return self.write(requests.create(resource.path("default"), {"metadata": {"name": "web"}} | fields))
+
+    def patch(self, resource, name="web", **fields):
+        self.write(requests.merge(f"{resource.path('default')}/{name}", fields))
+
+    def list(self, resource):
+        return self.send(requests.get(resource.path("default"))).body["items"]
+
+    def make_ready(self, *ordinals):
+        for ordinal in ordinals:
+            self.patch(
+                PODS, f"web-{ordinal}/status", status={"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+            )
+
+
+@experiment(Behaviour.TERMINATING_REPLICAS, having=[0, 0], lacking=[None, None])
+def create_a_deployment(release):
+    cluster = Managed(release)
+    cluster.create(DEPLOYMENTS, spec=WORKLOAD)
+    return [cluster.list(resource)[0]["status"].get("terminatingReplicas") for resource in (DEPLOYMENTS, REPLICA_SETS)]
+
+
+@experiment(Behaviour.SUSPENSION_CLEARS_START_TIME, having=False, lacking=True)
+def suspend_a_job(release):
+    cluster = Managed(release)
+    cluster.create(JOBS, spec={"template": {"spec": CONTAINERS | {"restartPolicy": "Never"}}})
+    cluster.patch(JOBS, spec={"suspend": True})
+    return "startTime" in cluster.list(JOBS)[0]["status"]
+
+
+def update_stateful_set(release, ready, **limits):
+    """Return the stored limit, and the pods that an update replaces before any new one is ready."""
+    cluster = Managed(release)
+    spec = WORKLOAD | {"replicas": 3, "podManagementPolicy": "Parallel", "updateStrategy": {"rollingUpdate": limits}}
+    stored = cluster.create(STATEFUL_SETS, spec=spec).body["spec"]["updateStrategy"]["rollingUpdate"]
+    cluster.make_ready(*ready)
+    cluster.patch(STATEFUL_SETS, spec=NEW_TEMPLATE)
+    return stored.get("maxUnavailable"), [
+        pod["metadata"]["name"] for pod in cluster.list(PODS) if "annotations" in pod["metadata"]
+    ]
+
+
+@experiment(Behaviour.STATEFUL_SET_MAX_UNAVAILABLE, having=(2, ["web-1", "web-2"]), lacking=(None, ["web-2"]))
+def update_with_a_limit(release):
+    return update_stateful_set(release, ready=(0, 1, 2), maxUnavailable=2)
+
+
+@experiment(Behaviour.STATEFUL_SET_LIMITED_BY_DEFAULT, having=(1, ["web-0", "web-1"]), lacking=(None, ["web-2"]))
+def update_with_broken_pods(release):
+    return update_stateful_set(release, ready=(2,))
+
+
+@experiment(Behaviour.ON_DELETE_COMPLETES, having=True, lacking=False)
+def update_by_deletion(release):
+    cluster = Managed(release)
+    cluster.create(STATEFUL_SETS, spec=WORKLOAD | {"updateStrategy": {"type": "OnDelete"}})
+    cluster.patch(STATEFUL_SETS, spec=NEW_TEMPLATE)
+    cluster.write(requests.delete_by_name(PODS.path("default", "web-0")))
+    cluster.make_ready(0)
+    status = cluster.list(STATEFUL_SETS)[0]["status"]
+    return status["currentRevision"] == status["updateRevision"]
+
+
+@experiment(Behaviour.POD_TOPOLOGY_LABELS, having={"topology.kubernetes.io/zone": "one"}, lacking=None)
+def create_a_pod_in_a_zone(release):
+    cluster = Managed(release)
+    cluster.write(
+        requests.create(NODES.everywhere, {"metadata": {"name": "a", "labels": {"topology.kubernetes.io/zone": "one"}}})
+    )
+    return cluster.create(PODS, spec=CONTAINERS | {"nodeName": "a"}).body["metadata"].get("labels")
+
+
+def read_rbac(release, path):
+    server = Alone(lambda: "2026-01-01T00:00:00Z", Random(0), access=Access("RBAC"), settings=Settings(release=release))
+    return server.handle(requests.get(f"/apis/rbac.authorization.k8s.io/v1/{path}"))
+
+
+@experiment(Behaviour.ROLES_COVER_EVENTS_GROUP, having=[["", "events.k8s.io"]], lacking=[[""]])
+def read_the_role_of_viewers(release):
+    rules = read_rbac(release, "clusterroles/system:aggregate-to-view").body["rules"]
+    return [rule["apiGroups"] for rule in rules if "events" in rule["resources"]]
+
+
+@experiment(Behaviour.ROLES_COVER_TRUST_BUNDLES, having=200, lacking=404)
+def read_the_binding_for_trust_bundles(release):
+    return read_rbac(release, "clusterrolebindings/system:cluster-trust-bundle-discovery").code
+
+
+# ---- the scheduler
+
+
+def make_node(name):
+    return {
+        "metadata": {"name": name, "labels": {"host": name}},
+        "status": {"allocatable": {"cpu": "4", "memory": "4Gi", "pods": "9"}},
+    }
+
+
+def make_pod(name, repels=(), **spec):
+    terms = [{"topologyKey": "host", "labelSelector": {"matchLabels": {"app": app}}} for app in repels]
+    spec["affinity"] = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
+    return {"metadata": {"name": name, "namespace": "default", "uid": name, "labels": {"app": name}}, "spec": CONTAINERS | spec}
+
+
+def decide(release, **spec):
+    nodes = Snapshot.of_lists({"nodes": [make_node("a"), make_node("b")]})
+    return schedule(DEFAULT.with_release(release).profiles[0], PodInfo(make_pod("web", **spec)), nodes)
+
+
+@experiment(Behaviour.BALANCE_SCORES_CHANGE, having=50 + (50 + 75 - 100) // 2, lacking=75)
+def request_half_of_the_processors(release):
+    decision = decide(release, containers=[{"name": "main", "resources": {"requests": {"cpu": "2"}}}])
+    return decision.scores["NodeResourcesBalancedAllocation"][0]
+
+
+@experiment(Behaviour.DECLARED_FEATURES_REQUIRED, having=0, lacking=2)
+def need_a_feature(release):
+    return len(decide(release, hostNetwork=True, hostUsers=False).feasible)
+
+
+def start_scheduler(release, *objects):
+    """Return a scheduler with one node that has tried to place a pod, and the bodies of its requests."""
+    scheduler = Scheduler(DEFAULT.with_release(release))
+    for resource, value in (("nodes", make_node("a")), *objects):
+        scheduler.observe(resource, value, 0)
+    calls = scheduler.schedule(0, min)
+    bodies = b""
+    while calls:
+        number, request = calls.pop()
+        bodies += request.body
+        calls += scheduler.receive(number, Response(200, json.loads(request.body)), 0)
+    return scheduler, bodies
+
+
+def is_retried(release, waiting, leaving):
+    scheduler, bodies = start_scheduler(release, ("pods", leaving), ("pods", waiting))
+    assert b"Unschedulable" in bodies
+    scheduler.observe("pods", leaving, 1, is_deleted=True)
+    scheduler.tick(20)
+    return bool(scheduler.schedule(20, min))
+
+
+@experiment(Behaviour.REPELLED_PODS_REQUEUED, having=True, lacking=False)
+def delete_a_repelling_pod(release):
+    return is_retried(release, make_pod("web"), make_pod("db", ["web"], nodeName="a"))
+
+
+@experiment(Behaviour.ANY_ANTI_AFFINITY_TERM_REQUEUES, having=True, lacking=False)
+def delete_one_of_two_avoided_apps(release):
+    return is_retried(release, make_pod("web", ["db", "cache"]), make_pod("db", nodeName="a"))
+
+
+@experiment(Behaviour.SLOW_BINDINGS_NOMINATED, having=True, lacking=False)
+def wait_for_a_volume(release):
+    storage_class = {"metadata": {"name": "disk"}, "provisioner": "disk", "volumeBindingMode": "WaitForFirstConsumer"}
+    claim = {
+        "metadata": {"name": "data", "namespace": "default", "uid": "1", "resourceVersion": "1"},
+        "spec": {"storageClassName": "disk"},
+    }
+    pod = make_pod("web", volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}])
+    _, bodies = start_scheduler(release, ("storageclasses", storage_class), ("persistentvolumeclaims", claim), ("pods", pod))
+    assert b"selected-node" in bodies
+    return b"nominatedNodeName" in bodies
+
+
+# ---- versions and fields
+
+
+@pytest.mark.parametrize("given", ["1.34", "v1.34", "1.34.2", "v1.34.2-eks-113cf36", "v1.34.1+k3s1", "1.34.x", 1.34])
+def test_spellings_of_a_release(given):
+    assert Release.parse(given) is Release.V1_34
+
+
+@pytest.mark.parametrize("given", ["1.33", "1.3", "1.340", "2.34", "34", "", "latest", True, [1.34]])
+def test_other_releases_are_rejected(given):
+    with pytest.raises(ValueError, match=r"expected 1\.34, 1\.35"):
+        Release.parse(given)
+
+
+@pytest.mark.parametrize(("release", "version"), [(Release.V1_34, "v1.34.3"), (Release.V1_37, "v1.37.2"), (MIXED, "v1.36.3")])
+def test_the_server_reports_its_release(release, version):
+    send = Cluster(release=release).send
+    reported = send(requests.get("/version")).body
+    assert (reported["gitVersion"], reported["minor"]) == (version, version.split(".")[1])
+
+
+def test_the_table_names_what_exists():
+    assert known_bugs().keys() >= RELEASED_BUGS
+    schema = json.loads(types.FILE.read_text())
+    assert SUPPORTED[-1].git_version.replace("v1", "v0") in schema["about"]
+    for names in GATED_FIELDS.values():
+        for name in names:
+            type_, _, field = name.rpartition(".")
+            assert field in schema["types"][type_]["fields"]
+
+
+@pytest.mark.parametrize(("release", "is_known"), [(Release.V1_36, False), (MIXED, False), (Release.V1_37, True)])
+@pytest.mark.parametrize(("method", "name", "media_type"), [("POST", "", "json"), ("PATCH", "web", "apply-patch+yaml")])
+def test_a_gated_field_is_dropped_or_unknown(release, is_known, method, name, media_type):
+    spec = CONTAINERS | {"volumes": [{"name": "scratch", "emptyDir": {"mode": 448}}]}
+    body = json.dumps({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec}).encode()
+    url = f"{PODS.path('default', name)}?fieldValidation=Strict&fieldManager=test"
+    response = Managed(release).send(Request.to(method, url, {"Content-Type": f"application/{media_type}"}, body))
+    if is_known:
+        assert response.body["spec"]["volumes"][0]["emptyDir"] == {}
+    else:
+        assert "emptyDir.mode" in response.body["message"]
+
+
+def test_attestations_of_a_token_get_a_warning():
+    path = f"{requests.SERVICE_ACCOUNTS.path('default', 'default')}/token"
+    response = Managed(Release.V1_37).write(requests.create(path, {"spec": {"attestations": {"groups": ["apps"]}}}))
+    assert "does not implement spec.attestations" in response.warnings[0]
