@@ -1,4 +1,9 @@
-"""Checks a controller manager or scheduler with one plan. The result is that of an operator, with hazards and a table."""
+"""The entry point of `kubeproof conform` for a controller manager or scheduler: runs one plan and builds its result.
+
+The campaign (campaign.py) and the base of the result are those of `kubeproof operator`. This module adds the known hazards of
+Kubernetes that have occurred, the differences from the reference, and a table of outcomes for each kind of fault. A property
+with a known hazard is never reported as holding, since Kubernetes does not guarantee it.
+"""
 
 from __future__ import annotations
 
@@ -91,16 +96,16 @@ def _list_unreadable(campaign: ComponentCampaign) -> list[str]:
 
 
 def _list_hazards(campaign: ComponentCampaign) -> Iterator[KnownHazard]:
-    """The known hazards that have occurred, each with its simplest test."""
+    """Yield the known hazards that have occurred, each with its simplest test."""
     kinds = campaign.samples[0].kinds if campaign.samples else {}
     for name, hazard in campaign.hazards.items():
-        if cases := [each.case for each in campaign.ledger.having(Status.PASSED) if name in _get_hazards(each)]:
+        if cases := [entry.case for entry in campaign.ledger.having(Status.PASSED) if name in _get_hazards(entry)]:
             yield KnownHazard(
                 id=name,
                 effect=hazard.effect,
                 when=sorted(hazard.when),
                 see=hazard.see,
-                fault=", then ".join(describe(each, kinds, campaign.operator.title) for each in cases[0].faults) or None,
+                fault=", then ".join(describe(fault, kinds, campaign.operator.title) for fault in cases[0].faults) or None,
                 faults=[*map(str, cases)],
                 replay=shlex.join(campaign.replay_words(cases[0], name)),
             )
@@ -111,7 +116,7 @@ def _get_hazards(entry: Entry) -> list[str]:
 
 
 def _list_differences(campaign: ComponentCampaign) -> list[ReferenceDifference]:
-    """Each difference from the reference with its tests. Those that change a verdict come first, and those of a status last."""
+    """Return each difference from the reference with its tests: first those that change a verdict, last those of a status."""
     tests: dict[str, list[str]] = {}
     decisive: set[str] = set()
     for case in campaign.ledger.entries:
@@ -146,13 +151,13 @@ def _tabulate(campaign: ComponentCampaign) -> list[FaultRow]:
 
 
 def _decide_properties(campaign: ComponentCampaign, result: Result) -> Details:
-    """All tests run to their ends, so one violation leaves the other properties checked. A hazard never holds."""
-    names = [*PROPERTIES, *(each.name for each in campaign.plan.invariants), *sorted(campaign.checked_rules)]
+    """Return the verdict on each property. Tests run to their ends, so one violation leaves the others checked."""
+    names = [*PROPERTIES, *(invariant.name for invariant in campaign.plan.invariants), *sorted(campaign.checked_rules)]
     violated: list[str] = []
     lacking = dict(campaign.unchecked_rules)
     for members in campaign.ledger.groups().values():
-        found = [finding.property for each in members if each.failure for finding in each.failure.findings]
-        if any(each.status is Status.CONFIRMED for each in members):
+        found = [finding.property for member in members if member.failure for finding in member.failure.findings]
+        if any(member.status is Status.CONFIRMED for member in members):
             violated += found
     if result.get_details(CampaignDetails).gaps:
         lacking |= dict.fromkeys(names, "the campaign is incomplete")
