@@ -1,3 +1,6 @@
+// The initial state of a member of go.etcd.io/raft: freshly started or, with the option `elected`, after a first
+// election. It must equal the reference's initial state, so that `kubeproof compare` starts both from the same point.
+
 package main
 
 import (
@@ -65,7 +68,8 @@ func elected(setup *setup) []*member {
 	}
 }
 
-// inOrder is the order in which conformance/systems/raft/model/prepare.py delivers messages: whose vote comes too late has not voted.
+// inOrder is the order in which conformance/systems/raft/model/prepare.py delivers messages. It decides which members
+// have voted in the first election.
 func inOrder(one, other sent) int {
 	return cmp.Or(cmp.Compare(one.To, other.To), cmp.Compare(one.Type, other.Type))
 }

@@ -1,3 +1,6 @@
+// The membership changes that may be proposed to a leader of go.etcd.io/raft. They mirror those of the reference's
+// model, so that `kubeproof compare` finds the same events in both.
+
 package main
 
 import (
@@ -10,7 +13,7 @@ import (
 // leave ends a joint membership; other changes are written as in etcd-io/raft's datadriven files: v1 l2 r3.
 const leave = "leave"
 
-// single is a change of one member's place.
+// single adds, removes, promotes or demotes one member.
 type single struct {
 	kind   byte
 	target uint64

@@ -1,3 +1,6 @@
+// The events that a member of go.etcd.io/raft offers to the explorer, such as a timeout, a proposal or a restart, and
+// their effects. They mirror those of the reference's model, so that both can take the same steps.
+
 package main
 
 import (
@@ -39,7 +42,7 @@ func (m *member) events() []event {
 	return events
 }
 
-// clock is what comes with time. A follower under a lease must see it end before it campaigns.
+// clock returns the events that stand for passing time. A follower's lease must expire before it campaigns.
 func (m *member) clock() []event {
 	var events []event
 	status, r := m.node.BasicStatus(), raftOf(m.node)
@@ -77,7 +80,7 @@ func (m *member) workInHand() []string {
 	return work
 }
 
-// requests are what clients and operators ask for.
+// requests returns the events of clients and administrators.
 func (m *member) requests() []event {
 	var events []event
 	status := m.node.BasicStatus()

@@ -1,4 +1,6 @@
-// A node of go.etcd.io/raft, unmodified, that answers node protocol v1 (docs/node-protocol.md): JSON lines on standard input and output.
+// Command etcd-raft lets kubeproof explore the unmodified go.etcd.io/raft, and compare it with the reference. It reads
+// one call of the node protocol (docs/node-protocol.md) from each line of its input, and writes one line of JSON in
+// response.
 package main
 
 import (
@@ -75,14 +77,14 @@ type stepped struct {
 	Panic string `json:"panic,omitempty"`
 }
 
-// asked is the node of the last init or restore. Local states that it has told are kept, as they are, by what it has told:
-// whoever is brought back to one is a copy.
+// asked is the node of the last init or restore. Every observed state is kept under its observation, and restore
+// continues with a copy of it.
 type asked struct {
 	member *member
 	known  map[place]*local
 }
 
-// place is a node in a state that it has told.
+// place identifies a node in one observed state.
 type place struct {
 	node  uint64
 	setup setup

@@ -1,3 +1,6 @@
+// The application around a RawNode of go.etcd.io/raft: it stores, sends and applies what each Ready contains. Slow
+// storage threads leave work pending, so that the explorer can interleave it with messages and crashes.
+
 package main
 
 import (
@@ -14,7 +17,7 @@ import (
 
 const electionTick, heartbeatTick = 10, 1
 
-// local is a member between two events: node and storage, and what the application has in hand.
+// local is a member between two events: its node, its storage, and the pending work of the application.
 type local struct {
 	node    *raft.RawNode
 	storage *raft.MemoryStorage
@@ -238,7 +241,7 @@ func (m *member) send(messages []*pb.Message) {
 	}
 }
 
-// apply applies what is handed out, but for what a snapshot has overtaken since.
+// apply applies committed entries, except those that a newer snapshot covers.
 func (m *member) apply(entries []*pb.Entry) {
 	covered := max(m.applied, unstableOf(m.node).snapshotIndex())
 	for _, entry := range entries {
@@ -300,7 +303,7 @@ func (m *member) confirm(reads []raft.ReadState) {
 	m.serveReads()
 }
 
-// serveReads tells who is served, as a message to nobody else: the client is no member.
+// serveReads reports each served read as a message to the member itself, since the client is no member.
 func (m *member) serveReads() {
 	var waiting []raft.ReadState
 	for _, read := range m.reads {
@@ -315,7 +318,7 @@ func (m *member) serveReads() {
 
 // ---- errors
 
-// tolerate passes over errors by which the library says that it has not done what was asked.
+// tolerate ignores the errors by which the library declines a request.
 func tolerate(err error) {
 	if !errors.Is(err, raft.ErrProposalDropped) && !errors.Is(err, raft.ErrStepPeerNotFound) {
 		must(err)

@@ -1,3 +1,6 @@
+// Converts the messages of go.etcd.io/raft to and from the JSON of the node protocol. The format is the reference's
+// (conformance/nodes/encoding.py), so either implementation can receive the other's messages.
+
 package main
 
 import (
@@ -57,7 +60,7 @@ type snapshotText struct {
 	Data string `json:"data"`
 }
 
-// messageOf is the message that a body tells; nothing of it is anybody else's.
+// messageOf decodes a body into a new message, which shares no memory with any other.
 func messageOf(body json.RawMessage) *pb.Message {
 	var told messageText
 	exitOn(json.Unmarshal(body, &told))

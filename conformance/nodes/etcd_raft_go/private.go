@@ -1,3 +1,6 @@
+// Access to the unexported fields of go.etcd.io/raft, by reflection. The library stays unmodified, but the explorer
+// must read a node's whole state, copy a node, and fire its timeouts without counting ticks.
+
 package main
 
 import (
@@ -9,14 +12,14 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// Fields that the library keeps to itself, read for what a node tells of itself, and written where the clock is an input.
+// Unexported fields are read for an observation, and written only where the clock is an input.
 
 func fieldOf(value reflect.Value, name string) reflect.Value {
 	field := value.FieldByName(name)
 	return reflect.NewAt(field.Type(), unsafe.Pointer(field.UnsafeAddr())).Elem()
 }
 
-// private is where a field of a struct is.
+// private returns a pointer to an unexported field of a struct.
 func private[T any](owner any, name string) *T {
 	return fieldOf(reflect.ValueOf(owner).Elem(), name).Addr().Interface().(*T)
 }
@@ -29,7 +32,7 @@ func trackerOf(node *raft.RawNode) *tracker.ProgressTracker {
 	return fieldOf(raftOf(node), "trk").Addr().Interface().(*tracker.ProgressTracker)
 }
 
-// stepLocally hands the node a message that RawNode lets nobody send: one of its own clock.
+// stepLocally gives the node a local message of its own clock, which RawNode would reject.
 func stepLocally(node *raft.RawNode, message *pb.Message) error {
 	return raftOf(node).Addr().Interface().(interface{ Step(*pb.Message) error }).Step(message)
 }
@@ -65,7 +68,8 @@ type boundMethod struct {
 	receiver unsafe.Pointer
 }
 
-// rebindTick makes a copied node's clock its own: functions are copied as they are, and that of a tick has the node in it.
+// rebindTick points a copied node's tick function at the copy. It is a method value, so it still refers to the
+// original.
 func rebindTick(node *raft.RawNode) {
 	r := raftOf(node)
 	tick := (**boundMethod)(fieldOf(r, "tick").Addr().UnsafePointer())

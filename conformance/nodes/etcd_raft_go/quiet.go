@@ -1,3 +1,6 @@
+// A logger for go.etcd.io/raft that discards all output. The library reports an impossible state through its logger, so
+// Fatal and Panic do panic, which the adapter returns as the result of the step.
+
 package main
 
 import "fmt"

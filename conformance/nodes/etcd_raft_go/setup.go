@@ -1,3 +1,6 @@
+// The options with which kubeproof starts a member of go.etcd.io/raft: the library's features, the first membership,
+// and the events that may happen.
+
 package main
 
 import (
@@ -6,8 +9,8 @@ import (
 	"math"
 )
 
-// setup says how a node is configured and what may happen to it. The names are those of conformance/systems/raft/model/setup.py, which says what
-// they mean. Of budgets it matters only whether there is one: that is what a node offers; how often, the harness counts.
+// setup says how a node is configured and what may happen to it. conformance/systems/raft/model/setup.py explains the
+// names. A budget above 0 makes the node offer its event; the harness counts how often it happens.
 type setup struct {
 	Members uint64 `json:"-"`
 

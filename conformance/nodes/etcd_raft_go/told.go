@@ -1,3 +1,6 @@
+// The response to the call `observe`: a member's whole state, and the events that it offers. It has the same form as
+// the reference's, so that `kubeproof compare` can compare the two field by field.
+
 package main
 
 import (
@@ -10,8 +13,8 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// What a member tells of itself. `state` is all that matters, in the words of conformance/systems/raft/model/state.py and impl/raft/state.py, and
-// as canonical.py there lets it forget; what is zero or empty is left out.
+// `state` has everything that affects later steps, with the names of conformance/systems/raft/model/state.py and
+// impl/raft/state.py, and normalized as in canonical.py. Zero and empty values are omitted.
 
 type situation struct {
 	Role        string       `json:"role"`
@@ -63,7 +66,7 @@ func (m *member) observe() situation {
 	return told
 }
 
-// log is what it sees as its log, stored or not; what comes first stands for all that is compacted.
+// log returns the member's log, stored or not. The first entry stands for the compacted prefix.
 func (m *member) log() []entry {
 	u := unstableOf(m.node)
 	entries := fieldOf(u.Value, "entries").Interface().([]*pb.Entry)

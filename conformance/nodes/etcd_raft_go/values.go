@@ -1,3 +1,6 @@
+// Converts the values of go.etcd.io/raft (messages, entries, snapshots) to canonical JSON, in the format of
+// conformance/nodes/encoding.py. Equal values must give equal text, since states are compared as text.
+
 package main
 
 import (
@@ -11,7 +14,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// object is what is told of a value, by name; what is zero or empty is left out.
+// object is a value as a JSON object, without its zero and empty fields.
 type object map[string]any
 
 // put adds what is not zero or empty.
@@ -134,7 +137,7 @@ func sorted(list []uint64) []uint64 { return slices.Sorted(slices.Values(list)) 
 
 func itoa(number uint64) string { return strconv.FormatUint(number, 10) }
 
-// canonicalText is JSON with its keys in order, as it is told.
+// canonicalText encodes JSON with sorted keys.
 func canonicalText(text json.RawMessage) string {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()

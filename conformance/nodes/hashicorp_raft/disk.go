@@ -1,3 +1,6 @@
+// The storage and the state machine of an explored member of hashicorp/raft, all in memory. The stores survive a
+// restart of the member, and imitate those that real deployments use.
+
 package main
 
 import (

@@ -1,3 +1,6 @@
+// The events that a member of hashicorp/raft offers to the explorer, such as a timeout, a proposal or a membership
+// change, and how each is caused through the library's API or its simulated clock.
+
 package main
 
 import (

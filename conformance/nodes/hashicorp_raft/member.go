@@ -1,3 +1,6 @@
+// One explored member of hashicorp/raft: how it starts, crashes and takes a step. A step applies an event or a message,
+// lets the library's goroutines run until all are blocked, and collects what they have sent.
+
 package main
 
 import (

@@ -1,3 +1,6 @@
+// Converts the RPCs of hashicorp/raft to and from the messages of the node protocol. A request and its response become
+// two separate messages, so that the explorer can delay or drop each.
+
 package main
 
 import (

@@ -1,3 +1,6 @@
+// The response to the call `observe`: the state of a member of hashicorp/raft. The explorer treats equal observations
+// as the same state, so this includes private fields of the library.
+
 package main
 
 import (

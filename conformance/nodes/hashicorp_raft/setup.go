@@ -1,3 +1,6 @@
+// The options with which kubeproof starts a member of hashicorp/raft, and the library's configuration and first
+// membership that follow from them.
+
 package main
 
 import (

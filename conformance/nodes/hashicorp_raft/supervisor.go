@@ -1,3 +1,6 @@
+// Runs hashicorp/raft in a second process, so that a panic of the library becomes the result of a step instead of
+// ending the exploration.
+
 package main
 
 import (

@@ -1,3 +1,5 @@
+// A raft.Transport without a network, which gives the explorer control over every message of hashicorp/raft.
+
 package main
 
 import (

@@ -1,3 +1,6 @@
+// Wrappers around the user's FSM and SnapshotStore. They write each applied entry and each restored snapshot to the
+// trace, so that `kubeproof check` can verify that all nodes apply the same entries in order.
+
 package recorder
 
 import (

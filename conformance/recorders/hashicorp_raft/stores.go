@@ -1,3 +1,6 @@
+// Wrappers around the user's StableStore and LogStore. They write each stored term, vote and entry to the trace, from
+// which `kubeproof check` rebuilds the node's log and verifies that a restart loses nothing.
+
 package recorder
 
 import (
