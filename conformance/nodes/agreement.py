@@ -1,5 +1,4 @@
-"""Differential testing of a Raft program against impl/raft, for `kubeproof compare`: both take the same steps from the same
-states.
+"""Differential testing of a Raft program against impl/raft, for `kubeproof compare`: both must take the same steps.
 
 The reference is explored first. Each distinct step of one member becomes a `Question`: what does the program do in this state,
 given this event or message? If the outcomes agree, the program's new state is paired with the reference's, and later questions

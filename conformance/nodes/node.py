@@ -30,7 +30,7 @@ class Role(Enum):
 class Entry(NamedTuple):
     """An entry of a log. `data` is any value that distinguishes different entries."""
 
-    index: int  # type: ignore[assignment]  # hides tuple.index, which nobody calls
+    index: int  # type: ignore[assignment]  # hides tuple.index, which is not used
     term: int
     data: Hashable = ""
 

@@ -1,6 +1,6 @@
 """Source files that users copy into their own programs, so that their Raft library writes a trace for `kubeproof check`.
 
-A recorder wraps the library's storage and state machine, and prints each state change in the format `raft-facts`. `RECORDERS`
+A recorder wraps the library's node, or its storage, and prints each state change in the format `raft-facts`. `RECORDERS`
 tells `kubeproof recorder` which files to copy, and which instructions to print. The folder of a library also has a program that
 runs it with the recorder under faults (benchmarks/fault_runs.py).
 """

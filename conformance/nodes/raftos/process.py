@@ -29,7 +29,7 @@ KEY = "key"
 """The key that all clients write."""
 ANSWER_TO_APPEND = "append_entries_response"
 STEP_DOWN = "step_down"
-"""A candidate or leader steps down: it was not elected in time, or too few nodes have answered its heartbeats."""
+"""A candidate or leader steps down: it was not elected in time, or too few nodes have responded to its heartbeats."""
 
 
 class Local(NamedTuple):

@@ -1,5 +1,4 @@
-"""The entry point of the model of etcd's backup and restore: builds what `kubeproof explore` searches from a scenario's
-options.
+"""The entry point of the model of etcd's backup and restore: builds what `kubeproof explore` searches.
 
 The main options are those of the restore: by how much it bumps the revision, and whether it marks that as compacted. The search
 shows whether they protect clients that were watching before. `describe` formats states for counterexamples.

@@ -43,7 +43,7 @@ Entries = tuple[Entry, ...]
 
 @dataclass(frozen=True, slots=True)
 class Campaign:
-    """A member that leads no term is elected."""
+    """A member that is not leader is elected."""
 
     member: int
 
@@ -67,7 +67,7 @@ class Fetch:
 
 @dataclass(frozen=True, slots=True)
 class Confirm:
-    """A leader requests confirmation that it still leads."""
+    """A leader requests confirmation that it is still leader."""
 
     member: int
     term: int
@@ -98,7 +98,7 @@ class Proposal:
 
 @dataclass(frozen=True, slots=True)
 class Elected:
-    """The member leads this term."""
+    """The member is leader of this term."""
 
     term: int
 
@@ -110,7 +110,7 @@ class Deposed:
 
 @dataclass(frozen=True, slots=True)
 class Appended:
-    """The next entry. `newest` is the newest term; it serves the properties, and members do not use it."""
+    """The next entry. `newest` is the latest term; it serves the properties, and members do not use it."""
 
     entry: Entry
     newest: int
@@ -118,7 +118,7 @@ class Appended:
 
 @dataclass(frozen=True, slots=True)
 class Confirmation:
-    """The leader is confirmed: its term is the newest.
+    """The leader is confirmed: its term is the latest.
 
     Members use only the context and the read index; the rest serves the properties.
     """
@@ -156,7 +156,7 @@ class Locked:
 
 
 class Log(NamedTuple):
-    """The log. `term` is the newest term, `leader` its leader.
+    """The log. `term` is the latest term, `leader` its leader.
 
     `unexpired` is a history variable: a lease was revoked as expired though it had not expired at the current leader.
     """

@@ -1,5 +1,4 @@
-"""The entry point of the checker for `raft-facts` traces, which `kubeproof check` calls with one file or the files of all
-nodes.
+"""The entry point of the checker for `raft-facts` traces, which `kubeproof check` calls with one or several files.
 
 A fact is a line about one state change of a Raft node. `order` does the checking. This module turns its outcome into a verdict
 for each property: a violation gets the lines that prove it, and advice if a misplaced hook could be the cause.

@@ -190,7 +190,8 @@ def note_held(node: FactServer, log: Log, term: int) -> None:
             node.held_in_time.setdefault(segment.term, held_before)
         if held_before:
             return  # The earlier segments were recorded when this one was first stored.
-        segment, last = segment.parent, segment.start - 1
+        last = segment.start - 1
+        segment = segment.parent
 
 
 # ---- snapshots

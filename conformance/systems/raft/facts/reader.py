@@ -45,7 +45,7 @@ class FactReader(LineDecoder[Fact]):
                     yield compress(numbered, facts)
         except Incomplete as end:
             self.remark = str(end)
-        except InvalidInput as error:  # the facts before it are judged first
+        except InvalidInput as error:  # the facts before it are checked first
             self._error = error
 
     def _end(self) -> Iterator[tuple[int, Fact]]:

@@ -268,7 +268,7 @@ class Environment:
             self.output.write(f"{node.id}: {status.raft_state.name} ({voter}) Term:{status.hard_state.term} Lead:{status.lead}\n")
 
     def send_snapshot(self, source: Node, target: int) -> None:
-        """Send a node's newest snapshot to another node, which need not exist yet, without involving Raft."""
+        """Send a node's latest snapshot to another node, which need not exist yet, without involving Raft."""
         message = Message(
             type=MessageType.MsgSnap,
             to=target,

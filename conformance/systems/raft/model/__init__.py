@@ -2,8 +2,8 @@
 
 `model` builds it from the options in `setup`. `member` lists the possible events, and executes them in a `process`; `state` is
 what remains between steps. `properties` has the invariants, `recovery` the goals that must stay reachable, and `client` checks
-what clients observe. `canonical`, `symmetry` and `prepare` keep the search small. `narration` and `record` turn a counterexample
-into sentences and a trace. The rest of this text is the reference for authors of scenarios.
+what clients observe. canonical.py, symmetry.py and prepare.py keep the search small. `narration` and `record` turn a
+counterexample into sentences and a trace. The rest of this text is the reference for authors of scenarios.
 
 A member is a node with its storage and the pending work of its application: unfinished work of the append thread and the apply
 thread, responses that the node has not received, a Ready that is being written, reads that wait to be applied. The model acts

@@ -1,5 +1,4 @@
-"""Checks a trace in the Run format against the rules of the Raft paper. `kubeproof check` uses it for libraries other than
-etcd's.
+"""Checks a trace in the Run format against the Raft paper's rules. `kubeproof check` uses it for third-party libraries.
 
 `RunChecker` passes each event to its handler in `_HANDLERS`, which checks it and updates the reconstructed cluster.
 
@@ -344,7 +343,8 @@ def _apply(cluster: RunCluster, node: RunServer, event: events.Apply) -> None:
     rules.require_next(node, index)
     own = safety.require_own_entry(node, index, event.args.term, event.args.payload)
     own.segment.learn_term(index, event.args.term)
-    node.applied, node.applied_line = index, cluster.line
+    node.applied = index
+    node.applied_line = cluster.line
     safety.note_applied(cluster, node, index)
     change = own.last_change()
     is_in_force = change and all(log.last_change() == change for log in node.logs())  # a later one may be in force already
