@@ -1,10 +1,15 @@
-"""Reads manifests and dumps of clusters, for `kubeproof manifests`, `schedule` and `serve --apply`.
+"""Reads Kubernetes manifests and dumps of clusters, for `kubeproof manifests`, `schedule` and `serve --apply`.
 
-documents   a text in JSON or YAML -> values with their lines
-files       files, folders and lists -> objects
-applications  a repository -> its charts, kustomizations and plain manifests
-rendering   charts and kustomizations -> texts; locating finds their objects in the repository again
-decoding    objects -> those of built-in kinds, with their defaults
-custom      custom objects -> the built-in ones of their descriptions (kinds.toml); ownership tells which others have pods
-admission   an API server that validates them
+Every object keeps its file and line, so that errors and findings can point to the source. The stages are:
+
+    applications  kustomizations        find the charts, overlays and plain manifests of a repository
+    rendering  values  locating         run Helm or kustomize, and trace their output back to the repository
+    documents  yaml_bodies  helm_output parse JSON or YAML into values with their lines
+    files                               unpack files, folders and lists into objects
+    decoding  versions  fields          decode the built-in kinds, and apply their defaults
+    custom  descriptions  expressions   replace custom objects by the built-in ones that kinds.toml describes
+    ownership                           recognize the other custom objects that have pods
+    dumps  environment  nodes           add the objects that the input lacks
+    jobs  replicas  references          interpret hooks, autoscalers, and what pods refer to
+    admission  merging  updates         validate objects and their updates with the reference API server
 """

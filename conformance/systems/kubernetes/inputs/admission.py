@@ -1,4 +1,9 @@
-"""Validates and admits manifests as the API server of their cluster would."""
+"""Validates manifests by sending them to the reference API server, as `kubectl apply` would to a real one.
+
+There is no point in exploring manifests that a cluster would reject. `validate` creates each object in a fresh in-process
+server, and turns the first rejection into an error at the line of the offending field. Objects from a dump (`is_saved`) have
+already been admitted by their cluster, so they are written directly to the store where they are needed.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +32,7 @@ ALLOCATED = ("clusterIPs", "ipFamilies", "ipFamilyPolicy", "healthCheckNodePort"
 
 
 def new_server() -> Alone:
-    """An API server whose clock stands still."""
+    """Return an in-process API server with a fixed clock."""
     return Alone(lambda: NOW, Random(0), libraries=LIBRARIES)
 
 
@@ -35,15 +40,15 @@ def validate(objects: Iterable[Found]) -> None:
     """Raise InvalidInput for the first manifest that the API server rejects. What a cluster has saved is valid."""
     server = new_server()
     # Admission reads LimitRanges, classes and accounts. Pods and claims come after them.
-    for each in sorted(objects, key=lambda each: each.kind.name in ("Pod", "PersistentVolumeClaim")):
-        if each.is_saved and each.kind.name in ("LimitRange", "PriorityClass", "RuntimeClass"):
-            store(server, each)
-        elif not each.is_saved:
-            prepare_namespace(server, each.value)
-            is_dry = each.kind.name in ("ResourceQuota", *WEBHOOKS)
-            response = create(server, each.kind, without_addresses(each.value), is_dry=is_dry)
+    for found in sorted(objects, key=lambda found: found.kind.name in ("Pod", "PersistentVolumeClaim")):
+        if found.is_saved and found.kind.name in ("LimitRange", "PriorityClass", "RuntimeClass"):
+            store(server, found)
+        elif not found.is_saved:
+            prepare_namespace(server, found.value)
+            is_dry = found.kind.name in ("ResourceQuota", *WEBHOOKS)
+            response = create(server, found.kind, without_addresses(found.value), is_dry=is_dry)
             if response.code >= 300 and response.code != 409:
-                raise rejection(each, response)
+                raise rejection(found, response)
 
 
 def prepare_namespace(server: Alone, value: Object) -> None:
@@ -56,7 +61,7 @@ def prepare_namespace(server: Alone, value: Object) -> None:
 
 
 def resource_of(kind: Kind) -> requests.Resource:
-    """The collection of a kind."""
+    """Return the collection of a kind."""
     return requests.Resource(f"/apis/{kind.api_version}" if kind.group else "/api/v1", kind.plural)
 
 
@@ -68,7 +73,7 @@ def create(server: Alone, kind: Kind, value: Object, *, is_dry: bool = False) ->
 
 def store(server: Alone, found: Found) -> None:
     """Write an object to the store as it is. A request would reject its resourceVersion, and reset its status."""
-    given = {name: each for name, each in found.value["metadata"].items() if each and name != "resourceVersion"}
+    given = {name: value for name, value in found.value["metadata"].items() if value and name != "resourceVersion"}
     metadata = {"uid": "-".join(found.ref), "creationTimestamp": NOW, "generation": 1} | given
     key = Target(found.kind, metadata.get("namespace", ""), metadata["name"]).key
     try:
@@ -80,8 +85,8 @@ def store(server: Alone, found: Found) -> None:
 
 
 def rejection(found: Found, response: Response, prefix: str = "") -> InvalidInput:
-    """The error for an object that the server has rejected, at the line of the first field that it names."""
-    causes = [each for each in (response.body.get("details") or {}).get("causes", ()) if each.get("field")]
+    """Return the error for an object that the server has rejected, at the line of the first field that it names."""
+    causes = [cause for cause in (response.body.get("details") or {}).get("causes", ()) if cause.get("field")]
     if response.code != 422 or not causes:
         return invalid(found, f"{prefix}the API server rejects it: {conceal_rejection(response.body['message'])}")
     field = causes[0]["field"]
@@ -90,18 +95,18 @@ def rejection(found: Found, response: Response, prefix: str = "") -> InvalidInpu
 
 
 def invalid(found: Found, problem: str, field: str = "") -> InvalidInput:
-    """An error about an object, at the line of a field such as spec.containers[0].name."""
+    """Return an error about an object, at the line of a field such as spec.containers[0].name."""
     if found.origin is None:
         return InvalidInput(str(found.ref), None, problem)
     return Manifest(found.value, found.origin).invalid(problem, *keys_of(field, found.value))
 
 
 def without_addresses(value: Object) -> Object:
-    """A Service without the addresses and node ports that it asks for. Other objects stay as they are."""
+    """Remove the addresses and node ports that a Service requests. Other objects are returned unchanged."""
     if value["kind"] != "Service":
         return value
-    spec = {
-        name: each for name, each in value["spec"].items() if name not in ALLOCATED and (name != "clusterIP" or each == "None")
-    }
-    ports = [{name: each for name, each in port.items() if name != "nodePort"} for port in spec.get("ports", ())]
+    spec = {name: content for name, content in value["spec"].items() if name not in ALLOCATED}
+    if spec.get("clusterIP") != "None":  # A headless Service must stay headless.
+        spec.pop("clusterIP", None)
+    ports = [{name: content for name, content in port.items() if name != "nodePort"} for port in spec.get("ports", ())]
     return value | {"spec": spec | {"ports": ports}}

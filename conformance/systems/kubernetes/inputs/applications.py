@@ -1,4 +1,11 @@
-"""Finds the applications in a repository: each chart with its values, each overlay, and the plain manifests."""
+"""Discovers what there is to check in a repository, so that `kubeproof manifests .` needs no configuration.
+
+An *application* is a set of manifests that is deployed, and therefore explored, together. It is a Helm chart with its default
+values or with one of its values files, a kustomization that no other one uses as a base, or a group of plain manifests.
+
+Repositories also contain YAML that is no manifest, stray patches, and several versions of one object, as in `staging/` and
+`production/`. Most of this module consists of heuristics that sort these out.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +68,7 @@ class Application:
                 return True
             files += map(str, parts.resources)
         try:
-            return any(has_pods(each.value) for each in read_manifests(files, Limits()))
+            return any(has_pods(manifest.value) for manifest in read_manifests(files, Limits()))
         except InvalidInput:
             return True
 
@@ -82,7 +89,7 @@ def name_paths(application: Application) -> list[str]:
 
     # The root is never named, since anything may be added to it.
     paths = [next(filter(is_whole, reversed(file.parents[:-1])), file) for file in sorted(files)]
-    return [*dict.fromkeys(each.as_posix() for each in paths)]
+    return [*dict.fromkeys(path.as_posix() for path in paths)]
 
 
 def find_applications(paths: Sequence[str], limits: Limits, values: Sequence[str] = ()) -> list[Application]:
@@ -100,11 +107,11 @@ def find_applications(paths: Sequence[str], limits: Limits, values: Sequence[str
             skipped += own[0].skipped
         else:
             found += own
-    if values and not any(each.chart for each in found):
+    if values and not any(app.chart for app in found):
         raise InvalidInput("--values", None, "expected the folder of a chart to render with these values")
     if not found:
         return [Application(" ".join(paths), files=tuple(files), skipped=tuple(skipped))]
-    return [replace(each, files=(*each.files, *files), skipped=(*each.skipped, *skipped)) for each in found]
+    return [replace(app, files=(*app.files, *files), skipped=(*app.skipped, *skipped)) for app in found]
 
 
 def find_predecessor(
@@ -113,19 +120,20 @@ def find_predecessor(
     """Return the deployed version of an application: the one at the same place in the old folder. A new one has none."""
     if len(old) == 1 and not any(map(os.path.isdir, old_paths)):
         return old[0]
-    place = _relate(application, paths)
-    return next((each for each in old if _relate(each, old_paths) == place), None)
+    location = _relate(application, paths)
+    return next((candidate for candidate in old if _relate(candidate, old_paths) == location), None)
 
 
 def _relate(application: Application, roots: Sequence[str]) -> list[Path]:
-    """Return the folder of an application and its files of values, each as it is called inside of the root that has it."""
+    """Return the folder of an application and its values files, each relative to the root that contains it."""
     chart = application.chart
-    paths = [Path(each) for each in ([chart.folder, *chart.values] if chart else [application.name])]
+    names = [chart.folder, *chart.values] if chart else [application.name]
+    paths = [Path(name) for name in names]
     return [next((path.relative_to(root) for root in roots if path.is_relative_to(root)), path) for path in paths]
 
 
 def _find_in_path(path: str, limits: Limits, values: Sequence[str]) -> list[Application]:
-    """A folder is searched. Its Chart.yaml or kustomization.yaml stands for that one application."""
+    """Return the applications in one path. A Chart.yaml or kustomization.yaml stands for just that application."""
     folder = Path(path).parent
     if Path(path).name == CHART and os.path.isfile(path):
         return [_describe_chart(folder, values)]
@@ -139,11 +147,11 @@ def _find_in_path(path: str, limits: Limits, values: Sequence[str]) -> list[Appl
 
 
 def search_folder(root: Path, limits: Limits, values: Sequence[str] = ()) -> list[Application]:
-    """Return all applications in and below a folder. Without `values`, a chart is one for each of its files of values, too."""
+    """Return all applications in and below a folder. Without `values`, each values file of a chart makes one more."""
     tree = read_tree(root, limits)
-    parts = {each: read_parts(each) for each in tree.kustomizations}
-    bases = {base for each in parts.values() for base in each.folders[1:]}
-    used = {file for each in parts.values() for file in (*each.resources, *each.others)}
+    parts = {folder: read_parts(folder) for folder in tree.kustomizations}
+    bases = {base for own in parts.values() for base in own.folders[1:]}
+    used = {file for own in parts.values() for file in (*own.resources, *own.others)}
     plain = _Plain(limits, tree.kustomizations)
     for file in tree.files:
         if Path(os.path.realpath(file)) not in used:
@@ -152,13 +160,13 @@ def search_folder(root: Path, limits: Limits, values: Sequence[str] = ()) -> lis
     for folder in tree.charts:
         found.append(_describe_chart(folder, values))
         if not values:
-            found += [_describe_chart(folder, [str(each)]) for each in _find_values(folder, tree.charts, plain.skipped)]
+            found += [_describe_chart(folder, [str(file)]) for file in _find_values(folder, tree.charts, plain.skipped)]
     for folder, own in parts.items():
         if own.folders[0] not in bases and not _is_component(folder):
             found.append(Application(str(folder), kustomization=str(folder)))
-    taken = {file for each in found if each.chart for file in each.chart.values}
+    taken = {file for application in found if application.chart for file in application.chart.values}
     if found:  # A template of some other tool must not hide the manifests around it.
-        found += [Application(str(each), files=(str(each),)) for each in plain.unreadable]
+        found += [Application(str(file), files=(str(file),)) for file in plain.unreadable]
         groups = plain.split(root, [*plain.objects])
     else:
         groups = plain.split(root, sorted([*plain.objects, *plain.unreadable]))
@@ -166,8 +174,8 @@ def search_folder(root: Path, limits: Limits, values: Sequence[str] = ()) -> lis
         if files:
             name = folder / "*" if folder in parts else folder  # The folder's own name is that of its kustomization.
             found.append(Application(str(name), files=tuple(map(str, files))))
-    skipped = tuple(str(each) for each in plain.skipped if str(each) not in taken)
-    return [replace(each, skipped=skipped) for each in found]
+    skipped = tuple(str(file) for file in plain.skipped if str(file) not in taken)
+    return [replace(application, skipped=skipped) for application in found]
 
 
 @dataclass(slots=True)
@@ -189,20 +197,20 @@ def read_tree(root: Path, limits: Limits) -> Tree:
     for name, inner, files in os.walk(root, onerror=fail):
         limits.check()
         folder = Path(name)
-        is_fixture = any(each in FIXTURES for each in folder.relative_to(root).parts)
+        is_fixture = any(part in FIXTURES for part in folder.relative_to(root).parts)
         kustomization = find_kustomization(folder)
-        inner[:] = sorted(each for each in inner if each not in NOT_OWN and not each.startswith("."))
+        inner[:] = sorted(child for child in inner if child not in NOT_OWN and not child.startswith("."))
         if CHART in files:
             inner.clear()
-            if not is_fixture and not any(each.get("type") == "library" for each in read_mappings(folder / CHART)):
+            if not is_fixture and not any(chart.get("type") == "library" for chart in read_mappings(folder / CHART)):
                 tree.charts.append(folder)
         elif kustomization and is_fixture:
             inner.clear()
         else:
             if kustomization:
                 tree.kustomizations.append(folder)
-            names = [each for each in files if each.lower().removesuffix(".gz").endswith(SUFFIXES) and not each.startswith(".")]
-            tree.files += [folder / each for each in sorted(names) if folder / each != kustomization]
+            names = [file for file in files if file.lower().removesuffix(".gz").endswith(SUFFIXES) and not file.startswith(".")]
+            tree.files += [folder / file for file in sorted(names) if folder / file != kustomization]
     return tree
 
 
@@ -211,12 +219,12 @@ def _describe_chart(folder: Path, values: Sequence[str]) -> Application:
 
 
 def _is_component(folder: Path) -> bool:
-    return any(each.get("kind") == "Component" for each in read_mappings(find_kustomization(folder) or folder))
+    return any(document.get("kind") == "Component" for document in read_mappings(find_kustomization(folder) or folder))
 
 
 def _find_values(chart: Path, charts: Sequence[Path], others: Sequence[Path]) -> list[Path]:
     """Return the files of values for a chart: those in it, and those elsewhere that are named after it or have no other chart."""
-    inside = [each for each in chart.glob("*.y*ml") if VALUES.search(each.name) and each.stem != "values"]
+    inside = [file for file in chart.glob("*.y*ml") if VALUES.search(file.name) and file.stem != "values"]
     inside += chart.glob("values/*.y*ml")
     outside = []
     for file in others:
@@ -239,12 +247,16 @@ class _Plain:
     def add(self, file: Path) -> None:
         """Read a file. One that was meant as a manifest is never skipped, however broken it is."""
         try:
-            values = [each.value for each in read_documents(str(file), self._limits)]
+            values = [document.value for document in read_documents(str(file), self._limits)]
         except InvalidInput:
-            (self.unreadable if self._may_have_objects(file) else self.skipped).append(file)
+            if self._may_have_objects(file):
+                self.unreadable.append(file)
+            else:
+                self.skipped.append(file)
             return
         if not any(map(_is_manifest, values)) or self._is_patch(file, values):
-            self.skipped += [file] if values else []
+            if values:
+                self.skipped.append(file)
             return
         try:
             self.objects[file] = [*read_manifests([str(file)], self._limits)]
@@ -261,6 +273,7 @@ class _Plain:
         if not contested or [*by_folder] == [folder]:
             yield folder, [*files]
             return
+        # A folder without workloads or conflicts, such as one with common budgets, belongs to every application.
         shared: list[Path] = []
         apart: dict[Path, list[Path]] = {}
         for inner, own in by_folder.items():
@@ -277,11 +290,11 @@ class _Plain:
         first: dict[tuple[str, str, str], tuple[Path, Manifest]] = {}
         contested: set[Path] = set()
         for file in files:
-            for each in self.objects.get(file, ()):
-                if each.name:
-                    key = each.value["kind"], str(each.value["metadata"].get("namespace")), each.name
-                    other_file, other = first.setdefault(key, (file, each))
-                    if other.value != each.value:
+            for manifest in self.objects.get(file, ()):
+                if manifest.name:
+                    key = manifest.value["kind"], str(manifest.value["metadata"].get("namespace")), manifest.name
+                    other_file, other = first.setdefault(key, (file, manifest))
+                    if other.value != manifest.value:
                         contested |= {file, other_file}
         return contested
 
@@ -295,7 +308,7 @@ class _Plain:
         """Whether a file is a patch that no kustomization names: it is where patches are, and no workload in it is whole."""
         is_named = "patch" in re.split(r"(?:es)?[-_./]", "/".join(file.parts[-2:]).lower())
         if is_named:
-            return not any(_is_owner(each) and not _is_partial(each) for each in values)
+            return not any(_is_owner(value) and not _is_partial(value) for value in values)
         return file.parent in self._kustomizations and all(map(_is_partial, values))
 
 
@@ -309,8 +322,8 @@ def _is_manifest(value: Any) -> bool:
         return False
     if len({"apiVersion", "kind", "metadata", "spec", "items"} & value.keys()) >= 2:
         return True
-    lists = [each for name, each in value.items() if name == "items" or name in BY_RESOURCE]
-    return any(_is_manifest(each) for each in lists)
+    lists = [content for name, content in value.items() if name == "items" or name in BY_RESOURCE]
+    return any(_is_manifest(content) for content in lists)
 
 
 def _is_owner(value: Any) -> bool:

@@ -1,4 +1,11 @@
-"""Replaces custom objects by the built-in ones of their descriptions, and finds the owners of pods that are left out."""
+"""Replaces custom resources by the built-in objects that their operators would create.
+
+`kubeproof manifests` cannot run arbitrary operators. But an Argo Rollout, for example, behaves much like a Deployment. For each
+kind that has a description (`descriptions`, `kinds.toml`), `expand` builds such *stand-ins*, which the search explores instead.
+
+A custom object that has pods but no description, or that uses a feature which its description cannot express, is recorded as
+`LeftOut`. The verdict is then `unknown` instead of `holds`.
+"""
 
 from __future__ import annotations
 
@@ -29,14 +36,14 @@ class StandIn(NamedTuple):
     ref: Ref
     owner: Ref
     manifest: Manifest
-    """That of the owner."""
+    """The manifest of the owner."""
     description: Description
     siblings: Sequence[Description]
     """All descriptions of the owner's kind."""
 
 
 class LeftOut(NamedTuple):
-    """An owner of pods that the `events` do not explore as it is. No events stand for all."""
+    """An owner of pods that is not explored faithfully in the given `events`, or in any event if there are none."""
 
     ref: Ref
     origin: Origin | None
@@ -60,11 +67,13 @@ def expand(objects: Sequence[Found], decoder: Decoder, own: Sequence[Description
     """
     expansion = Expansion([*objects])
     expansion.left_out += _find_foreign_owners(objects)
-    parents = {parent for each in objects for parent in _list_parents(each)}
-    has_saved_workloads = any(each.is_saved and each.kind.name in ROLLING for each in objects)
+    parents = {parent for found in objects for parent in _list_parents(found)}
+    has_saved_workloads = any(found.is_saved and found.kind.name in ROLLING for found in objects)
     for ref, manifest in decoder.custom:
         kind = f"{ref.kind}.{group_of(manifest)}"
-        descriptions = [each for each in own if kind in each.kinds] or [each for each in read_shipped() if kind in each.kinds]
+        descriptions = [description for description in own if kind in description.kinds]
+        if not descriptions:
+            descriptions = [description for description in read_shipped() if kind in description.kinds]
         reason = explain_ownership(manifest.value)
         is_saved = "uid" in manifest.metadata or "resourceVersion" in manifest.metadata
         if ref in parents or (reason == RENDERS and is_saved and has_saved_workloads):
@@ -77,42 +86,42 @@ def expand(objects: Sequence[Found], decoder: Decoder, own: Sequence[Description
             decoder.ignored[kind] -= 1
         elif reason:
             expansion.left_out.append(LeftOut(ref, manifest.origin, reason))
-    decoder.ignored = +decoder.ignored
+    decoder.ignored = +decoder.ignored  # This drops the kinds whose count has reached zero.
     _connect_autoscalers(expansion)
     return expansion
 
 
 def _list_parents(found: Found) -> list[Ref]:
     """Return the custom objects that control an object."""
-    controllers = [each for each in owners(found.value) if each.get("controller")]
-    custom = [each for each in controllers if not is_built_in_group(each.get("apiVersion", "").rpartition("/")[0])]
-    return [Ref(each.get("kind", ""), found.ref.namespace, each.get("name", "")) for each in custom]
+    controllers = [owner for owner in owners(found.value) if owner.get("controller")]
+    custom = [owner for owner in controllers if not is_built_in_group(owner.get("apiVersion", "").rpartition("/")[0])]
+    return [Ref(owner.get("kind", ""), found.ref.namespace, owner.get("name", "")) for owner in custom]
 
 
 def _find_foreign_owners(objects: Sequence[Found]) -> Iterator[LeftOut]:
     """Yield the owners of pods whose controllers the search does not run."""
     parents: dict[Ref, Origin | None] = {}
-    for each in objects:
-        if each.kind.name == "ReplicationController":
-            yield LeftOut(each.ref, each.origin, "its controller is not run")
-        elif each.kind.name in ("Pod", "ReplicaSet"):
-            parents |= dict.fromkeys(_list_parents(each), each.origin)
+    for found in objects:
+        if found.kind.name == "ReplicationController":
+            yield LeftOut(found.ref, found.origin, "its controller is not run")
+        elif found.kind.name in ("Pod", "ReplicaSet"):
+            parents |= dict.fromkeys(_list_parents(found), found.origin)
     for ref, origin in parents.items():
         yield LeftOut(ref, origin, "the dump has its pods, which only its controller replaces")
 
 
 def _add_stand_ins(expansion: Expansion, owner: Ref, manifest: Manifest, descriptions: Sequence[Description]) -> None:
-    known = [each.manifest.value for each in expansion.stand_ins if each.owner == owner]
+    known = [stand_in.manifest.value for stand_in in expansion.stand_ins if stand_in.owner == owner]
     if manifest.value in known:
         return
-    gaps = [gap for each in descriptions for gap in each.unknown if is_true(gap.when, manifest.value)]
+    gaps = [gap for description in descriptions for gap in description.unknown if is_true(gap.when, manifest.value)]
     expansion.left_out += [LeftOut(owner, manifest.origin, gap.reason, tuple(gap.events)) for gap in gaps]
-    applicable = [each for each in descriptions if is_true(each.when, manifest.value)]
+    applicable = [description for description in descriptions if is_true(description.when, manifest.value)]
     if not applicable and all(gap.events for gap in gaps):
         expansion.left_out.append(LeftOut(owner, manifest.origin, "no description of its kind applies to it"))
     for description in applicable:
         found = _build(owner, manifest, description)
-        if any(each.ref == found.ref for each in expansion.objects):
+        if any(present.ref == found.ref for present in expansion.objects):
             expansion.left_out.append(LeftOut(owner, manifest.origin, f"the input has a {found.ref} already"))
         else:
             expansion.objects.append(found)
@@ -153,9 +162,9 @@ def _complete(spec: Object, owner: Ref) -> None:
 
 def _connect_autoscalers(expansion: Expansion) -> None:
     """Point autoscalers at the stand-ins of their targets. A custom autoscaler also starts a workload without replicas."""
-    workloads = {each.owner: each.ref for each in expansion.stand_ins if each.ref.kind in ROLLING}
-    custom = {each.ref for each in expansion.stand_ins}
-    specs: dict[Ref, Any] = {each.ref: each.value.get("spec") for each in expansion.objects}
+    workloads = {stand_in.owner: stand_in.ref for stand_in in expansion.stand_ins if stand_in.ref.kind in ROLLING}
+    custom = {stand_in.ref for stand_in in expansion.stand_ins}
+    specs: dict[Ref, Any] = {found.ref: found.value.get("spec") for found in expansion.objects}
     for ref, spec in specs.items():
         if ref.kind != AUTOSCALER or not spec:
             continue

@@ -1,4 +1,9 @@
-"""Gives manifests the form in which the API server has them, and finds the fields that it would not know."""
+"""Decodes raw manifests into the form in which the API server stores them: type-checked, and with all defaults.
+
+`Decoder` turns each `Manifest` of a relevant built-in kind into a `Found` object, using the reference API server's schema. It
+assigns namespaces as Helm and kubectl would, and rejects unknown fields. It also keeps account of everything that it sets
+aside, such as custom resources, Helm hooks and Secrets, so that later stages can use these, and reports can name them.
+"""
 
 from __future__ import annotations
 
@@ -70,10 +75,10 @@ class Decoder:
     """The objects that decide nothing by themselves, such as ConfigMaps and Secrets. Each is taken to have a namespace."""
     chart_namespace: str | None = None
     remarks: dict[str, str] = field(default_factory=dict)
-    """What was not read as it is written. The key tells remarks of the same sort, of which the first is enough."""
+    """Notes on what was not read as it is written. Only the first note for each key is kept."""
 
     def decoded(self, manifests: Iterable[Manifest], namespace: str | None = None) -> list[Found]:
-        """The objects that count. Those without a namespace get this one, or that of their chart. Raises InvalidInput."""
+        """Decode the relevant objects. Those without a namespace get `namespace`, or their chart's. Raises InvalidInput."""
         wanted = []
         manifests = [*manifests]
         custom = []
@@ -86,7 +91,7 @@ class Decoder:
                 self.ignored[f"{manifest.value['kind']}.{versions.group_of(manifest)}".rstrip(".")] += 1
                 custom.append(manifest)
         # Other custom objects, such as ServiceMonitors, often go to the namespace of their controller.
-        owners = [each for each in custom if has_pods(each.value)]
+        owners = [other for other in custom if has_pods(other.value)]
         self.chart_namespace = _namespace_of_chart([manifest for kind, manifest in wanted if kind.namespaced] + owners)
 
         def refer(manifest: Manifest) -> Ref:
@@ -94,8 +99,8 @@ class Decoder:
             return Ref(manifest.value["kind"], str(own), manifest.name)
 
         decisive = {id(manifest) for kind, manifest in wanted if kind.plural in DECISIVE}
-        self.unread |= {refer(each): each for each in manifests if id(each) not in decisive and each.name}
-        self.custom += [(refer(each), each) for each in custom]
+        self.unread |= {refer(other): other for other in manifests if id(other) not in decisive and other.name}
+        self.custom += [(refer(other), other) for other in custom]
         return [
             self.decode(kind, manifest, namespace or self.namespace_for(manifest), number)
             for number, (kind, manifest) in enumerate(wanted)
@@ -142,7 +147,8 @@ class Decoder:
             if limits.pop("maxUnavailable", None) is not None:
                 self._note_dropped(manifest, "maxUnavailable")
         if kind.name == HORIZONTAL_POD_AUTOSCALER.name:  # Both versions are stored as the later one.
-            kind, value = HORIZONTAL_POD_AUTOSCALER, kind.strategy.stored(value)
+            value = kind.strategy.stored(value)
+            kind = HORIZONTAL_POD_AUTOSCALER
         return Found(kind, value | {"apiVersion": kind.api_version, "kind": kind.name}, manifest.origin, is_saved)
 
     def _note_dropped(self, manifest: Manifest, name: str) -> None:
@@ -150,29 +156,37 @@ class Decoder:
         self.remarks.setdefault(f"dropped {name}", f"{manifest.origin}: {manifest}: {remark}")
 
     def _check_fields(self, manifest: Manifest, type_: Type | None, is_saved: bool) -> None:
-        """A cluster may be newer than the reference, so it may have saved other fields."""
-        for each in unknown_fields(manifest.value, type_) if type_ else ():
+        """Reject or note unknown fields. Those in a dump are never errors, since its cluster may be newer than the reference."""
+        if not type_:
+            return
+        for unknown in unknown_fields(manifest.value, type_):
             if self.is_strict and not is_saved:
-                raise manifest.invalid(str(each), *each.keys)
-            if each.keys[0] != "status" and (sort := f"{each.types[-1].name}.{each.keys[-1]}") not in self.remarks:
-                self.remarks[sort] = f"{manifest.origin.file}:{manifest.origin.line_of(*each.keys)}: {manifest}: ignored {each}"
+                raise manifest.invalid(str(unknown), *unknown.keys)
+            if unknown.keys[0] != "status" and (key := f"{unknown.types[-1].name}.{unknown.keys[-1]}") not in self.remarks:
+                line = manifest.origin.line_of(*unknown.keys)
+                self.remarks[key] = f"{manifest.origin.file}:{line}: {manifest}: ignored {unknown}"
 
     def _note_repeated(self, manifest: Manifest) -> None:
         for problem in repeated_keys(manifest.origin.text):
             line, key = re.split(r": key | already", problem.removeprefix("line "))[:2]
             offset = 0 if manifest.origin.is_rendered else int(line) - 1
-            place = f"{manifest.origin.file}:{manifest.origin.first_line + offset}"
-            self.remarks.setdefault(key, f"{place}: {manifest} has the field {key} twice, and the last one counts")
+            location = f"{manifest.origin.file}:{manifest.origin.first_line + offset}"
+            self.remarks.setdefault(key, f"{location}: {manifest} has the field {key} twice, and the last one counts")
 
 
 def template_of(value: Object) -> Object | None:
-    """The template of the pods of a workload. A pod is its own."""
+    """Return the pod template of a workload, or None for another object. A pod is its own template."""
+    if value["kind"] == "Pod":
+        return value
     spec = value.get("spec") or {}
-    return value if value["kind"] == "Pod" else (spec["jobTemplate"]["spec"] if "jobTemplate" in spec else spec).get("template")
+    if "jobTemplate" in spec:
+        spec = spec["jobTemplate"]["spec"]
+    template: Object | None = spec.get("template")
+    return template
 
 
 def _is_saved(value: Object) -> bool:
-    """Tools that tidy a dump remove versions and uids, but a pod or a volume keeps its phase."""
+    """Whether an object comes from a cluster. Tools that tidy a dump remove versions and UIDs, but leave the phase."""
     has_phase = value["kind"] in ("Pod", "PersistentVolume", "PersistentVolumeClaim") and "phase" in value.get("status", {})
     return has_phase or "resourceVersion" in value["metadata"] or "uid" in value["metadata"]
 
@@ -192,8 +206,10 @@ def _is_passing_hook(manifest: Manifest) -> bool:
 
 
 def _namespace_of_chart(manifests: Sequence[Manifest]) -> str | None:
-    """Helm installs objects without a namespace into that of the release, which other templates of the chart often name."""
+    """Guess the release's namespace, into which Helm installs objects without one. Other templates often name it."""
     named = Counter(
-        str(_metadata(each, "namespace")) for each in manifests if each.origin.source and _metadata(each, "namespace")
+        str(_metadata(manifest, "namespace"))
+        for manifest in manifests
+        if manifest.origin.source and _metadata(manifest, "namespace")
     )
     return next((name for name, _ in named.most_common() if name != "kube-system"), None)

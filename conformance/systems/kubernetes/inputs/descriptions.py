@@ -1,4 +1,9 @@
-"""Descriptions of custom kinds: data that say which built-in objects stand for a custom one, and what they cannot express."""
+"""The schema of `kinds.toml`, which teaches `kubeproof manifests` about custom resources.
+
+A `Description` says that objects of a custom kind behave like a built-in one, for example an Argo Rollout like a Deployment,
+and how to fill that object's spec from their fields. A `Gap` names a feature for which the likeness fails, so that the verdict
+becomes `unknown`. Users can add descriptions in their configuration, and `custom` applies them.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,10 @@
-"""Reads the values in a text in JSON or YAML, each with the line of any of its fields.
+"""Parses JSON and YAML files into values that can tell the line of each of their fields.
 
-YAML is converted to JSON whose keys stay on their lines. A line is looked up in that text when a message needs it.
+Errors should point to a line, but storing a position for every field of a large dump would be slow. So YAML is converted to
+JSON text in which every key stays on its original line (`yaml_bodies`), and each value keeps that text in its `Origin`. A line
+is looked up only when a message needs it.
+
+Input is often pasted from a terminal, so prompts, commands and Markdown fences between the objects are skipped.
 """
 
 from __future__ import annotations
@@ -70,21 +74,21 @@ class Origin:
         return None if self.is_rendered and self.source and self.file.endswith(self.source.partition("/")[2]) else self.source
 
     def line_of(self, *keys: Key) -> int:
-        """The line of a field, or of the innermost one that is there on the way to it."""
+        """Return the line of the field at a path, or of its closest ancestor that exists."""
         if self.is_rendered:
             return self.first_line
-        place = _first_key(self.text, 0)
+        position = _first_key(self.text, 0)
         value = 0
         for key in keys:
-            found = [each for each in _members(self.text, value) if each.key == key]
+            found = [member for member in _members(self.text, value) if member.key == key]
             if not found:
                 break
-            place = _first_key(self.text, found[-1].start)
+            position = _first_key(self.text, found[-1].start)
             value = found[-1].value_start
-        return self.first_line + self.text.count("\n", 0, place)
+        return self.first_line + self.text.count("\n", 0, position)
 
     def invalid(self, problem: str, *keys: Key) -> InvalidInput:
-        """An error at the line of a field."""
+        """Return an error at the line of a field."""
         source = f" (from {self.foreign_source})" if self.foreign_source else ""
         if self.owner:
             problem = f"{self.owner}, read as {problem}"
@@ -95,20 +99,20 @@ class Origin:
 
 
 class Document(NamedTuple):
-    """A JSON value and its place."""
+    """A JSON value and where it is written."""
 
     value: Any
     origin: Origin
 
     def members(self) -> Iterator[tuple[Key, Document]]:
-        """The elements of a list, or the fields of an object, each as often as it is written."""
+        """Yield the elements of a list, or the fields of an object. A duplicate key is yielded each time."""
         text = self.origin.text
         line = self.origin.first_line
         counted = 0
-        for each in _members(text, 0):
-            line = line + text.count("\n", counted, each.value_start)
-            counted = each.value_start
-            yield each.key, Document(each.value, replace(self.origin, first_line=line, text=text[counted : each.end]))
+        for member in _members(text, 0):
+            line = line + text.count("\n", counted, member.value_start)
+            counted = member.value_start
+            yield member.key, Document(member.value, replace(self.origin, first_line=line, text=text[counted : member.end]))
 
 
 class Location(NamedTuple):
@@ -131,16 +135,17 @@ class Printed(NamedTuple):
 
 
 def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
-    """The values in a file, which may be compressed, or - for standard input. Empty ones do not count. Raises InvalidInput."""
+    """Yield the non-empty values in a file, which may be compressed, or "-" for standard input. Raises InvalidInput."""
     path = str(file)
     text = strip_helm_output(file.text if isinstance(file, Printed) else read_text(file, limits))
-    begin = 0
+    start = 0
     line = 1
     for command in [*COMMAND.finditer(text), None]:
         end = command.start() if command else len(text)
-        part = text[begin:end]
+        part = text[start:end]
         is_json = JSON.match(part) and b"\n---" not in part and b"\n#" not in part
-        for document in _json_documents(path, line, part) if is_json else _yaml_documents(path, line, part):
+        parse = _json_documents if is_json else _yaml_documents
+        for document in parse(path, line, part):
             limits.check()
             # Since Python 3.14 the JSON decoder accepts values that are too deep for the recursion of later steps.
             if depth_of(document.value) > DEPTH_MAX:
@@ -148,8 +153,8 @@ def read_documents(file: str | Printed, limits: Limits) -> Iterator[Document]:
             if document.value is not None:
                 yield document
         following = command.end() if command else end
-        line += text.count(b"\n", begin, following)
-        begin = following
+        line += text.count(b"\n", start, following)
+        start = following
 
 
 def read_mappings(path: Path) -> list[dict[str, Any]]:
@@ -158,18 +163,19 @@ def read_mappings(path: Path) -> list[dict[str, Any]]:
         found = [*read_documents(str(path), Limits())] if os.path.isfile(path) else []
     except InvalidInput:
         return []
-    return [each.value for each in found if isinstance(each.value, dict)]
+    return [document.value for document in found if isinstance(document.value, dict)]
 
 
 def _json_documents(path: str, first_line: int, part: bytes) -> Iterator[Document]:
-    """One value after the other, as several commands print them."""
+    """Yield JSON values that follow each other, as in the output of several commands."""
     try:
         text = part.decode()
         start = 0
         end = 0
         line = first_line
         while (at := _skip(_SPACE, text, end)) < len(text):
-            start, line = at, line + text.count("\n", start, at)
+            line += text.count("\n", start, at)
+            start = at
             value, end = _DECODER.raw_decode(text, start)
             yield Document(value, Origin(path, line, None, text[start:end]))
     except json.JSONDecodeError as error:
@@ -202,6 +208,7 @@ def _yaml_documents(path: str, first_line: int, part: bytes) -> Iterator[Documen
 
 
 def _sources(line: int, part: bytes) -> tuple[list[int], list[str]]:
+    """Return the line numbers of Helm's `# Source:` comments, and the templates that they name."""
     lines = []
     sources = []
     counted = 0
@@ -214,7 +221,7 @@ def _sources(line: int, part: bytes) -> tuple[list[int], list[str]]:
 
 
 def _template_near(part: bytes, line: int | None) -> int | None:
-    """The line with {{ that has caused an error. Rendered manifests have such lines, too, in the texts of ConfigMaps."""
+    """Return the line with `{{` near an error, if any. Elsewhere it proves nothing, since ConfigMaps may contain templates."""
     near = enumerate(part.split(b"\n")[: (line or 0) + 1], 1)
     return next((number for number, text in near if line and number >= line - 2 and TEMPLATE.match(text)), None)
 
@@ -228,7 +235,7 @@ class _Member(NamedTuple):
 
 
 def _members(text: str, at: int) -> Iterator[_Member]:
-    """The members of the JSON value that starts at a position. A scalar has none."""
+    """Yield the members of the JSON value that starts at a position. A scalar has none."""
     opening = text[at : at + 1]
     end = at + 1
     number = 0
@@ -240,7 +247,7 @@ def _members(text: str, at: int) -> Iterator[_Member]:
 
 
 def _first_key(text: str, at: int) -> int:
-    """In converted YAML, the brace of an object is on the line of the key before it."""
+    """Return the position of an object's first key. In converted YAML, its brace is on the line of the preceding key."""
     return _skip(_SPACE, text, at + 1) if text[at : at + 1] == "{" else at
 
 

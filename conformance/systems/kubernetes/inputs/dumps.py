@@ -1,4 +1,9 @@
-"""Completes the dump of a cluster, which has only the kinds that its user has asked for."""
+"""Helpers for dumps of live clusters, above all the reconstruction of missing ReplicaSets.
+
+A dump has only the kinds that its user has requested, and `kubectl get deployments,pods` lacks the ReplicaSets that link the
+two. `missing_replica_sets` rebuilds them from the pods' owner references and `pod-template-hash` labels, so that the pods are
+recognized as those of their Deployment, also in the middle of a rollout.
+"""
 
 from __future__ import annotations
 
@@ -21,16 +26,16 @@ def is_finished(found: Found) -> bool:
 
 
 def controller_of(value: Object) -> Ref | None:
-    """The object that controls this one."""
+    """Return the reference to an object's controlling owner, if it has one."""
     owner = _controller(value)
     return Ref(owner["kind"], value["metadata"].get("namespace", ""), owner["name"]) if owner else None
 
 
 def missing_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
-    """The ReplicaSets between the Deployments and the pods of a dump, if it lacks them. Their names tell their Deployment."""
-    by_ref = {each.ref: each for each in objects}
+    """Yield the ReplicaSets that a dump lacks between its Deployments and their pods. A set's name reveals its Deployment."""
+    by_ref = {found.ref: found for found in objects}
     pods: dict[Ref, dict[str, list[Object]]] = {}
-    for pod in (each.value for each in objects if each.kind.name == "Pod"):
+    for pod in (found.value for found in objects if found.kind.name == "Pod"):
         owner = controller_of(pod)
         suffix = f"-{pod['metadata'].get('labels', {}).get(HASH)}"
         if owner and owner.kind == "ReplicaSet" and owner not in by_ref and owner.name.endswith(suffix):
@@ -40,31 +45,32 @@ def missing_replica_sets(objects: Sequence[Found]) -> Iterator[Found]:
         if deployment := by_ref.get(ref):
             # In the middle of a rollout, the set whose first pod is the youngest has the template of the Deployment.
             ordered = sorted(
-                by_set.values(), key=lambda some: min(each["metadata"].get("creationTimestamp", "") for each in some)
+                by_set.values(), key=lambda members: min(pod["metadata"].get("creationTimestamp", "") for pod in members)
             )
             current = template_hash(deployment.value["spec"]["template"], None)
             is_changed = not deployment.is_saved and ordered[-1][0]["metadata"]["labels"][HASH] != current
-            for age, some in enumerate(reversed(ordered), is_changed):
-                yield Found(BY_RESOURCE["replicasets"], _replica_set(deployment.value, some, age), deployment.origin, True)
+            # If the manifest has a new template, even the youngest set is an earlier one.
+            for age, members in enumerate(reversed(ordered), 1 if is_changed else 0):
+                yield Found(BY_RESOURCE["replicasets"], _replica_set(deployment.value, members, age), deployment.origin, True)
 
 
 def _controller(value: Object) -> Object | None:
-    return next((each for each in owners(value) if each.get("controller")), None)
+    return next((owner for owner in owners(value) if owner.get("controller")), None)
 
 
 def _replica_set(deployment: Object, pods: Sequence[Object], age: int) -> Object:
-    """The set of some pods. An `age` above 0 stands for an earlier template, of which only the hash is known."""
+    """Return the ReplicaSet of some pods. An `age` above 0 means an earlier template, of which only the hash is known."""
     metadata = deployment["metadata"]
     spec = deployment["spec"]
     first = pods[0]["metadata"]
     hashed = {HASH: first["labels"][HASH]}
     owner = _controller(pods[0]) or {}
-    of_pods = spec["template"]["metadata"] | {"labels": spec["template"]["metadata"].get("labels", {}) | hashed}
+    pod_metadata = spec["template"]["metadata"] | {"labels": spec["template"]["metadata"].get("labels", {}) | hashed}
     if age:
-        of_pods["annotations"] = of_pods.get("annotations", {}) | {"kubeproof.io/earlier-template": hashed[HASH]}
+        pod_metadata["annotations"] = pod_metadata.get("annotations", {}) | {"kubeproof.io/earlier-template": hashed[HASH]}
     latest = metadata.get("annotations", {}).get(REVISION, "")
     revision = max(1, (int(latest) if latest.isdecimal() else 2) - age)
-    replicas = sum("deletionTimestamp" not in each["metadata"] for each in pods)
+    replicas = sum("deletionTimestamp" not in pod["metadata"] for pod in pods)
     selector = spec.get("selector", {})
     return {
         "apiVersion": "apps/v1",
@@ -74,7 +80,7 @@ def _replica_set(deployment: Object, pods: Sequence[Object], age: int) -> Object
             "namespace": metadata["namespace"],
             "uid": owner["uid"],
             **{name: first[name] for name in ("creationTimestamp", "resourceVersion") if name in first},
-            "labels": of_pods["labels"],
+            "labels": pod_metadata["labels"],
             "annotations": {REVISION: str(revision)},
             "ownerReferences": [owner | {"kind": "Deployment", "name": metadata["name"], "uid": metadata.get("uid", "")}],
         },
@@ -82,7 +88,7 @@ def _replica_set(deployment: Object, pods: Sequence[Object], age: int) -> Object
             "replicas": replicas,
             **{name: spec[name] for name in ("minReadySeconds",) if name in spec},
             "selector": selector | {"matchLabels": selector.get("matchLabels", {}) | hashed},
-            "template": spec["template"] | {"metadata": of_pods},
+            "template": spec["template"] | {"metadata": pod_metadata},
         },
         "status": {"replicas": replicas},
     }

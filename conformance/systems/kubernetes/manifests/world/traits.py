@@ -1,4 +1,13 @@
-"""The traits of a group that decide which reductions are safe for it."""
+"""The soundness conditions for the state-space reductions of `kubeproof manifests`.
+
+Each reduction (`Reductions`) ignores something: which of two equal nodes a pod is on, the order of independent steps, or pods
+that are terminating. That is sound only if nothing in the searched group can tell the difference. Pod anti-affinity, for
+example, counts terminating pods, so they cannot be dropped early.
+
+`Traits` inspects the group's pod specs, volumes, webhooks and the users' invariants, and has a predicate for each such
+condition. When the model gains a feature, these are the predicates to revisit. A *hard* rule is a scheduling filter, as opposed
+to a score.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +40,7 @@ ABOUT_PLACES = re.compile(r"(?i)node|topology|[\"']no[\"']")
 
 
 class Reductions(NamedTuple):
-    """What the search may use. Tests switch each off, and compare."""
+    """The reductions that the search may use. Tests switch each one off, and compare the results."""
 
     groups: bool = True
     """Independent workloads are explored apart."""
@@ -40,18 +49,18 @@ class Reductions(NamedTuple):
     merging: bool = True
     """Where no hard rule is about single nodes, equal ones are first explored as one."""
     order: bool = True
-    """A step whose moment cannot matter is taken at once."""
+    """Partial-order reduction: a step whose timing cannot matter is taken immediately."""
     termination: bool = True
-    """A deleted pod that nothing reads is gone at once."""
+    """A deleted pod that nothing reads is removed immediately."""
     bounds: bool = True
-    """Properties of one workload with many equal pods are cleared by counting."""
+    """Properties of one workload with many equal pods are proven by counting."""
 
 
 ALL = Reductions()
 
 
 class Traits:
-    """What the pods of a group ask for, in any version."""
+    """The features that the pods of a group use in any version, and the reductions that these allow."""
 
     def __init__(self, inventory: Inventory, group: Group, stages: tuple[Stage, ...], capacity: Capacity) -> None:
         self._inventory = inventory
@@ -59,17 +68,17 @@ class Traits:
         self._stages = stages
         self._capacity = capacity
         self._pods = [pod for workload in group.workloads for pod in inventory.samples[workload]]
-        self._kinds = {each.ref.kind for each in group.workloads}
-        self._events = {each for stage in stages for each in stage.events}
+        self._kinds = {workload.ref.kind for workload in group.workloads}
+        self._events = {event for stage in stages for event in stage.events}
         self._claims = sorted({number for workload in group.workloads for number in claims_of(inventory, workload)})
         self._invariants = inventory.problem.invariants
         self.preempts = len({pod.priority for pod in self._pods}) > 1
-        self.peak = sum(each.peak(stages) for each in group.workloads)
+        self.peak = sum(workload.peak(stages) for workload in group.workloads)
         self._names_nodes = any(
             pod.node_name
-            for each in group.workloads
-            if not (each.ref.kind == "Pod" and each.pods)
-            for pod in inventory.samples[each]
+            for workload in group.workloads
+            if not (workload.ref.kind == "Pod" and workload.pods)
+            for pod in inventory.samples[workload]
         )
         self._has_expiring_taints = any(taints_of(node, "NoExecute") or is_down(node) for node in inventory.nodes)
         self._hard_keys = {key for pod in self._pods for key in _hard_topology_keys(pod)}
@@ -78,21 +87,19 @@ class Traits:
         self._excludes_on_node = any(host_ports(pod) or _has_disks(pod) for pod in self._pods)
 
     def words(self, *, is_hard_only: bool) -> set[str] | None:
-        """The keys and values by which the group may tell nodes apart, or None if it may do so by anything."""
-        if any(ABOUT_PLACES.search(each.expression) for each in self._invariants):
+        """Return the label keys, values and names by which the group may tell nodes apart, or None if it may use anything."""
+        if any(ABOUT_PLACES.search(invariant.expression) for invariant in self._invariants):
             return None
         rules: list[object] = [[*_node_rules(pod, is_hard_only=is_hard_only)] for pod in self._pods]
         rules += [pod.node_name for pod in self._pods if self._names_nodes]
         storage = self._inventory.storage
         for claim in [storage.claims[number] for number in self._claims]:
             volume = storage.volumes.get(claim.object["spec"].get("volumeName", ""))
-            for each in [volume] if volume else storage.free_volumes(claim):
-                labels = each["metadata"].get("labels") or {}
-                rules += [
-                    each["spec"].get("nodeAffinity"),
-                    labels,
-                    [part for text in labels.values() for part in text.split("__")],
-                ]
+            candidates = [volume] if volume else storage.free_volumes(claim)
+            for candidate in candidates:
+                labels = candidate["metadata"].get("labels") or {}
+                zones = [part for text in labels.values() for part in text.split("__")]  # A zone label may list several.
+                rules += [candidate["spec"].get("nodeAffinity"), labels, zones]
             rules.append(storage.classes.get(storage_class(claim.object), {}).get("allowedTopologies"))
         return {*words_in(rules)}
 
@@ -102,13 +109,12 @@ class Traits:
         return words is None or ZONE in words or is_spread or bool(self._claims) or "zone_loss" in self._events
 
     def reads_terminating(self, *, is_hard_only: bool) -> bool:
-        """Whether anything but room can depend on a pod of a ReplicaSet that is being deleted."""
+        """Whether anything other than capacity can depend on a terminating pod of a ReplicaSet."""
         affinities = [affinity_of(pod) for pod in self._pods]
-        has_affinity = any(each.required or each.required_anti or (each.preferred and not is_hard_only) for each in affinities)
-        recreates = any(
-            each["spec"].get("strategy", {}).get("type") == "Recreate" for one in self._group.workloads for each in one.versions
-        )
-        may_stay = any(DELETE_POD in each for each in self._group.webhooks.values())
+        has_affinity = any(own.required or own.required_anti or (own.preferred and not is_hard_only) for own in affinities)
+        versions = [version for workload in self._group.workloads for version in workload.versions]
+        recreates = any(version["spec"].get("strategy", {}).get("type") == "Recreate" for version in versions)
+        may_stay = any(DELETE_POD in operations for operations in self._group.webhooks.values())
         is_counted = bool(self._group.limited or self._invariants or "failover" in self._events or may_stay)
         return has_affinity or recreates or is_counted or self._excludes_on_node or self.preempts or bool(self._claims)
 
@@ -122,7 +128,7 @@ class Traits:
 
     @property
     def can_merge(self) -> bool:
-        """Whether nothing but room and scores depends on which of two equal nodes a pod has."""
+        """Whether only capacity and scores depend on which of two equal nodes a pod is on."""
         is_placed_freely = not (self._excludes_on_node or self._claims or self._names_nodes or HOSTNAME in self._hard_keys)
         is_quiet = not (self._events & {*FAULTS, "failover"} or self._has_expiring_taints or self.preempts)
         words = self.words(is_hard_only=True)
@@ -143,11 +149,8 @@ class Traits:
         workload, *others = self._group.workloads
         if others or workload.ref.kind not in ("Deployment", "StatefulSet") or workload.pods or self._group.dependents:
             return False
-        if (
-            workload.installed is None
-            or workload.updated is None
-            or any(each["spec"].get("paused") for each in workload.versions)
-        ):
+        is_paused = any(version["spec"].get("paused") for version in workload.versions)
+        if workload.installed is None or workload.updated is None or is_paused:
             return False
         if len(self._stages) > 2 or self._stages[-1].name not in DEFAULT_EVENTS or self._invariants or self._group.limited:
             return False
@@ -158,12 +161,12 @@ class Traits:
     def _is_upset_by_change(self) -> bool:
         """Whether a change resets replicas, gives a budget another selector, or removes what the pods require."""
         inventory = self._inventory
-        if any(each.reset is not None for each in self._group.workloads):
+        if any(workload.reset is not None for workload in self._group.workloads):
             return True
-        if any(ref_of(each) in inventory.former_selectors for each in self._group.budgets):
+        if any(ref_of(budget) in inventory.former_selectors for budget in self._group.budgets):
             return True
         missing = inventory.problem.change.missing
-        if self._claims and any(each.reference.target.kind == "PersistentVolumeClaim" for each in missing):
+        if self._claims and any(removed.reference.target.kind == "PersistentVolumeClaim" for removed in missing):
             return True  # The samples lack the claims of a StatefulSet.
         return any(any(find_obstacles(missing, pod.namespace, dict(pod.spec))) for pod in self._pods)
 
@@ -191,7 +194,7 @@ class Traits:
             if number not in shared and claim.object["spec"].get("volumeName"):
                 return False
         # Claims that are given may differ from those that the StatefulSet would create.
-        given = {storage.number(*key_of(each)) for each in self._inventory.of_kind("PersistentVolumeClaim")}
+        given = {storage.number(*key_of(value)) for value in self._inventory.of_kind("PersistentVolumeClaim")}
         return given.intersection(self._claims) <= shared
 
     def creates_at_once(self, stage: Stage) -> bool:
@@ -203,22 +206,24 @@ class Traits:
         return self._is_unobserved(stage) and not self._group.limited and not shares_budget
 
     def is_calm(self, stage: Stage) -> bool:
-        """Whether pods only come, apart from those that one fault takes away.
+        """Whether pods are only added during a stage, except for those that a single fault removes.
 
-        Then a pod that becomes ready, and a controller that creates one, only let steps follow that could wait anyway.
+        Then a pod that becomes ready, and a controller that creates one, only enable steps that could be postponed anyway.
         """
-        is_settled = not any(len({*_revisions(each.pods)}) > 1 for each in self._group.workloads)
+        is_settled = not any(len({*_revisions(workload.pods)}) > 1 for workload in self._group.workloads)
         if not stage.events:
-            is_simple = not any(each.pods for each in self._group.workloads)
+            is_simple = not any(workload.pods for workload in self._group.workloads)
         else:
-            faults = ("node_loss", "zone_loss", *["drain", "upgrade"] * (len(self._group.workloads) == 1))
-            is_simple = len(stage.events) == 1 and stage.events[0] in faults and not any(each.versions for each in self._stages)
+            faults = ["node_loss", "zone_loss"]
+            if len(self._group.workloads) == 1:
+                faults += ["drain", "upgrade"]
+            is_simple = len(stage.events) == 1 and stage.events[0] in faults and not any(other.versions for other in self._stages)
         shares_claims = any(claim_names(pod) for pod in self._pods)
         is_free = not (self.preempts or shares_claims or self._names_nodes or self._has_expiring_taints)
         return is_settled and is_simple and is_free and self._is_unobserved(stage)
 
     def binds_at_once(self, stage: Stage, *, is_merged: bool) -> bool:
-        """Whether no pod can influence where another one goes, and its place matters to nothing else."""
+        """Whether no pod can influence where another one goes, and nothing else depends on its node."""
         if not self._is_unobserved(stage) or self._hard_keys:
             return False
         is_lone_daemon = self._kinds == {"DaemonSet"} and len(self._group.workloads) == 1 and not self._claims
@@ -226,9 +231,10 @@ class Traits:
         return is_merged or (is_lone_daemon and is_undisturbed)
 
     def _is_unobserved(self, stage: Stage) -> bool:
-        """Invariants see every state but those of the installation, and a failover may come between any two steps.
+        """Whether nothing observes the intermediate states that a fixed order of steps would skip.
 
-        A step that depends on other pods may become impossible while it waits, except in an empty cluster, where pods only come.
+        Invariants observe every state after the installation, and a failover may come between any two steps. A step that
+        depends on other pods may become impossible while it waits, except in an empty cluster, where pods are only added.
         """
         if self._group.dependents and (stage.events or self._inventory.is_dump):
             return False
@@ -256,7 +262,7 @@ def _has_disks(pod: PodInfo) -> bool:
 def _hard_topology_keys(pod: PodInfo) -> Iterator[str]:
     affinity = affinity_of(pod)
     yield from [term.key for term in (*affinity.required, *affinity.required_anti)]
-    yield from [each.key for each in constraints_of(pod, "DoNotSchedule")]
+    yield from [constraint.key for constraint in constraints_of(pod, "DoNotSchedule")]
 
 
 def _node_rules(pod: PodInfo, *, is_hard_only: bool) -> Iterator[object]:
@@ -265,4 +271,4 @@ def _node_rules(pod: PodInfo, *, is_hard_only: bool) -> Iterator[object]:
     yield node_affinity(pod).get(REQUIRED) if is_hard_only else node_affinity(pod)
     if not is_hard_only:
         yield [term.key for term, _ in affinity_of(pod).preferred]
-        yield [each.key for each in constraints_of(pod, "ScheduleAnyway")]
+        yield [constraint.key for constraint in constraints_of(pod, "ScheduleAnyway")]

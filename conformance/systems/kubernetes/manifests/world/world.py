@@ -1,4 +1,10 @@
-"""A group of workloads on the nodes of a cluster: all parts that its steps and properties need."""
+"""The context objects of a search of `kubeproof manifests`, from the widest to the narrowest.
+
+- A `Cluster` is the static analysis of the whole input, which is done once.
+- A `Scope` is one group of workloads under one event.
+- A `World` is a scope with a choice of reductions. It owns the interning tables and the memoized calls of `impl/`, so the
+  numbers in a state have a meaning only within their world. Every step and every property takes it as an argument.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +47,7 @@ from kubeproof.impl.client.requests import PODS
 from kubeproof.impl.controllers.taint_eviction import tolerance_s
 
 SPARE_DEPTH = 3
-"""At first, nodes are equal in room if they take so many more pods than any has in a dump."""
+"""At first, nodes count as equal in capacity if they fit this many more of the group's pods than any node has in a dump."""
 
 
 class Cluster:
@@ -62,8 +68,8 @@ class Scope:
         self.group = cluster.relations.group(workloads, stages)
         self.capacity = Capacity(cluster.demand, workloads, stages)
         self.traits = Traits(cluster.inventory, self.group, stages, self.capacity)
-        crowds = Counter([node for each in workloads for node, _ in cluster.demand.placed[each]])
-        self.first_depth = SPARE_DEPTH + max(crowds.values(), default=0)
+        pods_per_node = Counter([node for workload in workloads for node, _ in cluster.demand.placed[workload]])
+        self.first_depth = SPARE_DEPTH + max(pods_per_node.values(), default=0)
 
 
 class World:
@@ -73,7 +79,9 @@ class World:
         self.scope = scope
         self.effort = effort
         self.reductions = reductions
-        self.inventory, self.group, self.traits = inventory, group, traits = scope.inventory, scope.group, scope.traits
+        self.inventory = inventory = scope.inventory
+        self.group = group = scope.group
+        self.traits = traits = scope.traits
         self.is_merged = is_merged = mode == "merged"
         words = traits.words(is_hard_only=is_merged) if reductions.symmetry or is_merged else None
         has_zones = traits.has_zones(words, is_scored=not is_merged and inventory.problem.scores != "any")
@@ -88,39 +96,43 @@ class World:
         self.budgets = Budgets(group.budgets, inventory.api, self.templates, self.controllers, self.hosts, effort)
         self.crowding = Crowding(scope.capacity, self.topology, self.hosts, mode, traits.peak)
         self.scheduling = Scheduling(inventory, group, self.templates, self.hosts, self.topology, self.crowding, effort)
-        takes_room = not is_merged and traits.terminating_takes_room
-        self._lingers = not reductions.termination or takes_room or traits.reads_terminating(is_hard_only=is_merged)
+        takes_capacity = not is_merged and traits.terminating_takes_room
+        self._lingers = not reductions.termination or takes_capacity or traits.reads_terminating(is_hard_only=is_merged)
+        """Whether the deleted pods of ReplicaSets go through a terminating phase."""
         self.expires = Memo(self._expires)
-        """By a pod, its node and the node's phase: whether a taint ends the pod there sooner or later."""
+        """Whether a taint eventually evicts a pod, given the pod, its node and the node's phase."""
         self.quota_rejections = Memo(self._quota_rejection)
-        """By a new pod, and those that are present."""
+        """Why quotas reject a new pod, or "", given that pod and those that are present."""
 
     @cached_property
     def terminating_max(self) -> int:
-        """Pods that are replaced faster than they terminate would pile up without end. No pod is created beyond so many."""
+        """The number of terminating pods above which no pod is created. Otherwise they could pile up without bound."""
         nodes = len(self.topology.nodes)
         stages = self.scope.stages
-        return sum((each.peak(stages) + 1) * (nodes if each.ref.kind == "DaemonSet" else 1) for each in self.group.workloads)
+        return sum(
+            (member.peak(stages) + 1) * (nodes if member.ref.kind == "DaemonSet" else 1) for member in self.group.workloads
+        )
 
     @cached_property
     def former_budgets(self) -> Budgets:
         """The budgets with the selectors that they had before the change."""
         selectors = self.inventory.former_selectors
         budgets = []
-        for each in self.group.budgets:
-            selector = selectors.get(ref_of(each), each["spec"].get("selector"))
-            budgets.append(each | {"spec": each["spec"] | {"selector": selector}})
+        for budget in self.group.budgets:
+            selector = selectors.get(ref_of(budget), budget["spec"].get("selector"))
+            budgets.append(budget | {"spec": budget["spec"] | {"selector": selector}})
         return Budgets(budgets, self.inventory.api, self.templates, self.controllers, self.hosts, self.effort)
 
-    def deletion(self, verb: Verb, state: State, place: int, pod: int, phase: int = TERMINATING) -> PodChange:
-        """What happens to a pod that is deleted. One without a node is gone at once."""
+    def deletion(self, verb: Verb, state: State, slot: int, pod: int, phase: int = TERMINATING) -> PodChange:
+        """Return the change that deletes a pod. An unbound pod is removed immediately."""
         if pod & PHASE >= TERMINATING:
-            return PodChange(verb, place, pod, place, GONE if pod & PHASE == COMPLETED else pod)
+            return PodChange(verb, slot, pod, slot, GONE if pod & PHASE == COMPLETED else pod)
         workload = self.group.workloads[self.templates.of(pod).workload]
         stays = pod & PHASE >= STARTING and (self._lingers or workload.ref.kind not in ("Deployment", "ReplicaSet"))
-        if stays and self.hosts.phase(state, place) >= DEAD:  # There they never end, and more than all replicas change nothing.
-            stays = self.hosts.all[state.nodes[place]].pods.count(in_phase(pod, phase)) < workload.replicas(self.scope.stages)
-        return PodChange(verb, place, pod, place, in_phase(pod, phase) if stays else GONE)
+        if stays and self.hosts.phase(state, slot) >= DEAD:
+            # Pods never finish terminating on a dead node. Keeping more of them than there are replicas would change nothing.
+            stays = self.hosts.all[state.nodes[slot]].pods.count(in_phase(pod, phase)) < workload.replicas(self.scope.stages)
+        return PodChange(verb, slot, pod, slot, in_phase(pod, phase) if stays else GONE)
 
     def _expires(self, key: tuple[int, int, int]) -> bool:
         pod, node, phase = key
@@ -130,5 +142,5 @@ class World:
         pod, present = key
         self.effort.spend(200 + 10 * len(present))
         template = self.templates.of(pod)
-        others = [self.templates.object(each, "n", index) for index, each in enumerate(present)]
+        others = [self.templates.object(other, "n", index) for index, other in enumerate(present)]
         return self.inventory.api.quota_rejection(PODS, template.pod["metadata"]["namespace"], template.body, others)
