@@ -1,4 +1,9 @@
-"""Adds what manifests expect of their cluster and the input does not have: classes and claims. Each is an assumption."""
+"""Supplies the objects that manifests refer to but expect their cluster to have.
+
+A chart often names a PriorityClass, RuntimeClass, StorageClass or existing claim without defining it. Taken literally, none of
+its pods could run. So `assumed` makes up a plausible object for each, together with a sentence that the report of `kubeproof
+manifests` lists as an assumption.
+"""
 
 from __future__ import annotations
 
@@ -20,21 +25,25 @@ Assumed = tuple[Found, str]
 
 
 def assumed(objects: Sequence[Found]) -> list[Assumed]:
-    """The objects that are missing.
+    """Return made-up objects for those that are missing.
 
-    A dump that has any object of a kind has them all. Nodes that are written by hand describe a whole cluster, but its storage
-    may be left out. What such an input lacks is missing in the cluster, too, and the exploration shows what follows.
+    Nothing is made up for a kind of which the input is complete. A dump that has any object of a kind has them all, and
+    hand-written Nodes describe a whole cluster, except perhaps for its storage. What such an input lacks is missing in the
+    cluster too, and the exploration reveals the consequences.
     """
-    nodes = [each for each in objects if each.kind.name == "Node"]
-    is_whole = any(not each.is_saved for each in nodes)
-    listed = {each.kind.name for each in objects if nodes and (each.is_saved or is_whole)}
-    listed |= {"PriorityClass", "RuntimeClass", "PersistentVolumeClaim"} if is_whole else set()
-    found = {each.ref: (each, "") for each in objects}
-    for missing in (_classes, _claims, _storage_classes):
-        for each, sentence in [*missing([each for each, _ in found.values()])]:
-            if each.kind.name not in listed:
-                found.setdefault(each.ref, (each, sentence))
-    return [each for each in found.values() if each[1]]
+    nodes = [found for found in objects if found.kind.name == "Node"]
+    is_whole = any(not node.is_saved for node in nodes)
+    complete_kinds = {found.kind.name for found in objects if nodes and (found.is_saved or is_whole)}
+    if is_whole:
+        complete_kinds |= {"PriorityClass", "RuntimeClass", "PersistentVolumeClaim"}
+    known = {found.ref: (found, "") for found in objects}
+    # The order matters: an assumed claim may need an assumed StorageClass.
+    for assume in (_classes, _claims, _storage_classes):
+        present = [found for found, _ in known.values()]
+        for new, sentence in assume(present):
+            if new.kind.name not in complete_kinds:
+                known.setdefault(new.ref, (new, sentence))
+    return [(found, sentence) for found, sentence in known.values() if sentence]
 
 
 def _new(resource: str, metadata: Object, **fields: Any) -> Found:
@@ -43,10 +52,10 @@ def _new(resource: str, metadata: Object, **fields: Any) -> Found:
 
 
 def _pod_specs(objects: Sequence[Found]) -> Iterator[tuple[Found, Object]]:
-    """Pods come first: admission has written into them what their classes say."""
-    for each in sorted(objects, key=lambda each: each.kind.name != "Pod"):
-        if template := template_of(each.value):
-            yield each, template["spec"]
+    """Yield each object that has a pod spec, with that spec. Pods come first, since they record the values of their classes."""
+    for found in sorted(objects, key=lambda found: found.kind.name != "Pod"):
+        if template := template_of(found.value):
+            yield found, template["spec"]
 
 
 def _classes(objects: Sequence[Found]) -> Iterator[Assumed]:
@@ -63,14 +72,15 @@ def _classes(objects: Sequence[Found]) -> Iterator[Assumed]:
 
 
 def _claims(objects: Sequence[Found]) -> Iterator[Assumed]:
+    """Yield a claim for each one that pods name. It is ReadWriteMany if several pods use it."""
     users: Counter[tuple[str, str]] = Counter()
-    for each, spec in _pod_specs(objects):
-        own = {claim["metadata"].get("name") for claim in each.value["spec"].get("volumeClaimTemplates", ())}
-        pods = 2 if each.kind.name == "DaemonSet" else each.value["spec"].get("replicas", 1)
+    for workload, spec in _pod_specs(objects):
+        own = {claim["metadata"].get("name") for claim in workload.value["spec"].get("volumeClaimTemplates", ())}
+        pods = 2 if workload.kind.name == "DaemonSet" else workload.value["spec"].get("replicas", 1)
         for volume in spec.get("volumes", ()):
             if "persistentVolumeClaim" in volume and volume.get("name") not in own:
-                key = each.ref.namespace, volume["persistentVolumeClaim"]["claimName"]
-                users[key] = max(users[key], pods, 1) if each.is_saved else users[key] + pods
+                key = workload.ref.namespace, volume["persistentVolumeClaim"]["claimName"]
+                users[key] = max(users[key], pods, 1) if workload.is_saved else users[key] + pods
     for (namespace, name), count in users.items():
         mode = "ReadWriteMany" if count > 1 else "ReadWriteOnce"
         spec = {"accessModes": [mode], "resources": {"requests": {"storage": "1Gi"}}, "volumeMode": "Filesystem"}
@@ -79,18 +89,18 @@ def _claims(objects: Sequence[Found]) -> Iterator[Assumed]:
 
 
 def _storage_classes(objects: Sequence[Found]) -> Iterator[Assumed]:
-    claims = [each.value for each in objects if each.kind.name == "PersistentVolumeClaim"]
-    claims += [claim for each in objects for claim in each.value.get("spec", {}).get("volumeClaimTemplates", ())]
+    claims = [found.value for found in objects if found.kind.name == "PersistentVolumeClaim"]
+    claims += [claim for found in objects for claim in found.value.get("spec", {}).get("volumeClaimTemplates", ())]
     volumes = [volume for _, spec in _pod_specs(objects) for volume in spec.get("volumes", ())]
-    claims += [each["ephemeral"].get("volumeClaimTemplate", {}) for each in volumes if "ephemeral" in each]
+    claims += [volume["ephemeral"].get("volumeClaimTemplate", {}) for volume in volumes if "ephemeral" in volume]
     static = {
-        each.value["spec"].get("storageClassName")
-        for each in objects
-        if each.kind.name == "PersistentVolume" and not each.is_saved
+        found.value["spec"].get("storageClassName")
+        for found in objects
+        if found.kind.name == "PersistentVolume" and not found.is_saved
     }
-    has_default = any(each.value["metadata"].get("annotations", {}).get(IS_DEFAULT) == "true" for each in objects)
+    has_default = any(found.value["metadata"].get("annotations", {}).get(IS_DEFAULT) == "true" for found in objects)
     fields = {"provisioner": "kubeproof.io/assumed", "volumeBindingMode": "WaitForFirstConsumer", "reclaimPolicy": "Delete"}
-    for spec in (each.get("spec", {}) for each in claims):
+    for spec in (claim.get("spec", {}) for claim in claims):
         name = spec.get("storageClassName")
         if name in static or "volumeName" in spec:
             continue

@@ -1,7 +1,13 @@
-"""Fills the `spec` of a description with the fields of a custom object, and finds the field from which a value has come.
+"""The small template language of `kinds.toml`, which maps the fields of a custom resource to those of a built-in object.
 
-A text is a path such as spec.replicas, or else CEL over `kind`, `metadata` and `spec`. What is absent or empty is omitted.
-A table counts only if its `when` is true, and its fields are merged over what its `<<` gives.
+A template (`shape`) is a nested table. `fill` evaluates it for a custom object:
+
+- A string is a path such as `spec.replicas`, or else a CEL expression over `kind`, `metadata` and `spec`.
+- A table counts only if its `when` is true, and its fields are merged over the value of its `<<`.
+- Whatever is absent or empty is omitted.
+
+`trace` goes the other way. It finds the field from which a value was copied, so that a fix can be suggested for the custom
+object.
 """
 
 from __future__ import annotations
@@ -55,16 +61,16 @@ def fill(shape: Any, value: Object) -> Any:
     if isinstance(shape, str):
         return evaluate(shape, value)
     if isinstance(shape, list):
-        return [item for each in shape if (item := fill(each, value)) is not None] or None
+        return [item for part in shape if (item := fill(part, value)) is not None] or None
     if not isinstance(shape, dict):
         return shape
     if not is_true(shape.get(WHEN, True), value):
         return None
     found = None
-    for each in _list_bases(shape):
-        found = _merge(found, fill(each, value))
-    fields = {name: fill(each, value) for name, each in shape.items() if name not in (BASE, WHEN)}
-    return _merge(found, {name: each for name, each in fields.items() if each is not None} or None)
+    for base in _list_bases(shape):
+        found = _merge(found, fill(base, value))
+    fields = {name: fill(part, value) for name, part in shape.items() if name not in (BASE, WHEN)}
+    return _merge(found, {name: filled for name, filled in fields.items() if filled is not None} or None)
 
 
 def trace(shape: Any, keys: Sequence[str]) -> list[str] | None:
@@ -95,9 +101,9 @@ def _merge(base: Any, own: Any) -> Any:
 
 
 def _drop_nulls(value: Any) -> Any:
-    """The API server drops them from custom objects, too. Charts often render them."""
+    """Remove null fields, as the API server does for custom objects. Charts often render them."""
     if isinstance(value, dict):
-        return {name: _drop_nulls(each) for name, each in value.items() if each is not None}
+        return {name: _drop_nulls(child) for name, child in value.items() if child is not None}
     return [*map(_drop_nulls, value)] if isinstance(value, list) else value
 
 

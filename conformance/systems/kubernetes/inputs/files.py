@@ -1,4 +1,9 @@
-"""Finds the objects in files and folders: manifests, the output of Helm and kustomize, and what kubectl prints."""
+"""Reads files and folders into a flat stream of Kubernetes objects, each with its file and line (`Manifest`).
+
+Objects come in many wrappers: multi-document YAML, a `List` from kubectl, a `PodList` from the API server, a map from resources
+to lists, or a release that Helm has printed. `read_manifests` unpacks them all, and rejects what would silently lose objects,
+such as one page of a longer list or a missing `---`. The objects themselves are validated later, by `decoding`.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +26,7 @@ IS_CHART = "expected manifests, got a chart: give the output of `helm template`"
 IS_KUSTOMIZATION = "expected manifests, got a kustomization: give the output of `kustomize build`"
 EXPECTED = "Kubernetes objects"
 SHOWN = 60
-"""Characters of a text that a message shows."""
+"""A message quotes at most this many characters of a value."""
 BY_RESOURCE = {kind.plural: kind for kind in KINDS}
 
 
@@ -43,7 +48,7 @@ class Manifest(NamedTuple):
         return str(self.metadata.get("name") or "")
 
     def invalid(self, problem: str, *keys: Key) -> InvalidInput:
-        """An error about this object, at the line of a field."""
+        """Return an error about this object, at the line of a field."""
         return self.origin.invalid(f"{self}: {problem}", *keys)
 
     def __str__(self) -> str:
@@ -51,10 +56,10 @@ class Manifest(NamedTuple):
 
 
 def read_manifests(paths: Iterable[str | Printed], limits: Limits, *, is_recursive: bool = True) -> Iterator[Manifest]:
-    """The objects in files and folders, also those in lists. Raises InvalidInput."""
+    """Yield the objects in files and folders, including those in lists. Raises InvalidInput."""
     for path in paths:
         # Some files of a folder may be empty, as templates that are switched off leave them.
-        documents = (each for file in _files(path, is_recursive) for each in read_documents(file, limits))
+        documents = (document for file in _files(path, is_recursive) for document in read_documents(file, limits))
         is_empty = True
         for document in documents:
             is_empty = False
@@ -66,7 +71,7 @@ def read_manifests(paths: Iterable[str | Printed], limits: Limits, *, is_recursi
 
 
 def shown(value: Any) -> str:
-    """A value of the input, for a message."""
+    """Quote a value of the input for a message, shortened if necessary."""
     text = "nothing" if value is None else repr(value)
     return text if len(text) <= SHOWN else f"{text[:SHOWN]}..."
 
@@ -99,51 +104,51 @@ def _files(path: str | Printed, is_recursive: bool) -> Sequence[str | Printed]:
 
 
 def _manifests(document: Document, kind: str, api_version: str) -> Iterator[Manifest]:
-    """The objects in a value. Those in the lists of an API server lack their kind."""
+    """Yield the objects in a value. `kind` and `api_version` are for the items of an API server's list, which lack them."""
     value, origin = document
     if isinstance(value, list):
-        for _, each in document.members():
-            yield from _manifests(each, kind, api_version)
+        for _, member in document.members():
+            yield from _manifests(member, kind, api_version)
         return
     if not isinstance(value, dict):
         raise origin.invalid(f"expected {EXPECTED}, got {shown(value)}")
     fields = _fields(document)
-    named = value.get("kind", kind)
-    if "items" in value and (not named or str(named).endswith("List") or "kind" not in value):
+    own_kind = value.get("kind", kind)
+    if "items" in value and (not own_kind or str(own_kind).endswith("List") or "kind" not in value):
         if isinstance(metadata := value.get("metadata"), dict) and metadata.get("continue"):
             raise origin.invalid("metadata.continue: expected a whole list, got one page", "metadata", "continue")
         if value["items"]:
-            yield from _manifests(fields["items"], str(named).removesuffix("List"), str(value.get("apiVersion", api_version)))
-    elif not named and BY_RESOURCE.keys() & value.keys():
-        for resource, each in fields.items():
-            if each.value and (known := BY_RESOURCE.get(str(resource))):
-                yield from _manifests(each, known.name, known.api_version)
-            elif isinstance(each.value, list) or (isinstance(each.value, dict) and "items" in each.value):
-                yield from _manifests(each, str(resource), "")
-    elif not named and isinstance(value.get("manifest"), str) and "info" in value:
+            yield from _manifests(fields["items"], str(own_kind).removesuffix("List"), str(value.get("apiVersion", api_version)))
+    elif not own_kind and BY_RESOURCE.keys() & value.keys():
+        for resource, member in fields.items():
+            if member.value and (known := BY_RESOURCE.get(str(resource))):
+                yield from _manifests(member, known.name, known.api_version)
+            elif isinstance(member.value, list) or (isinstance(member.value, dict) and "items" in member.value):
+                yield from _manifests(member, str(resource), "")
+    elif not own_kind and isinstance(value.get("manifest"), str) and "info" in value:
         yield from _read_release(document)
     else:
-        _require_kind(document, named)
+        _require_kind(document, own_kind)
         yield Manifest({"kind": kind, "apiVersion": api_version, **value}, origin)
 
 
 def _read_release(release: Document) -> Iterator[Manifest]:
     """Yield the hooks and manifests of a release that Helm has printed with --output."""
     hooks = release.value.get("hooks")
-    texts = [str(each.get("manifest", "")) for each in hooks if isinstance(each, dict)] if isinstance(hooks, list) else []
+    texts = [str(hook.get("manifest", "")) for hook in hooks if isinstance(hook, dict)] if isinstance(hooks, list) else []
     text = "\n---\n".join([release.value["manifest"], *texts])
-    place = Location(release.origin.file, release.origin.line_of("manifest"))
-    printed = Printed(f"the manifest in {place.file}", text.encode(errors="replace"), lambda *_: place)
+    location = Location(release.origin.file, release.origin.line_of("manifest"))
+    printed = Printed(f"the manifest in {location.file}", text.encode(errors="replace"), lambda *_: location)
     return read_manifests([printed], Limits())
 
 
 def _fields(document: Document) -> dict[Key, Document]:
-    """Of two objects without --- between them, YAML would keep a mixture, and one would be lost in silence."""
+    """Return the fields of an object. Reject two objects without `---` between them, which YAML would silently mix."""
     found: dict[Key, Document] = {}
-    for name, each in document.members():
-        if name in found and name in ("kind", "metadata", "spec", "items") and each.value != found[name].value:
+    for name, member in document.members():
+        if name in found and name in ("kind", "metadata", "spec", "items") and member.value != found[name].value:
             raise document.origin.invalid(f"{name}: expected this field once: is --- missing between two objects?", name)
-        found[name] = each
+        found[name] = member
     return found
 
 

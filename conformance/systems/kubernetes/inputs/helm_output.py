@@ -1,4 +1,9 @@
-"""Removes what Helm prints around manifests. Every other line keeps its number, for messages."""
+"""Strips the text that Helm prints around manifests, so that its output can be piped straight into kubeproof.
+
+`helm install --dry-run` and `helm get all` add a release header and the chart's NOTES, and other commands add progress lines
+and warnings. None of that is valid YAML. `documents` calls `strip_helm_output` on every input. It blanks these lines instead of
+deleting them, so that line numbers in error messages stay correct.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +33,7 @@ def strip_helm_output(text: bytes) -> bytes:
     text = REMARK.sub(b"", text)
     if b"\nMANIFEST:" not in text:
         return text
-    starts = [each.start() for each in RELEASE.finditer(text)]
+    starts = [release.start() for release in RELEASE.finditer(text)]
     before, *releases = [text[start:end] for start, end in pairwise([0, *starts, len(text)])]
     if releases and b"apiVersion" not in before:
         before = _blank(before)
@@ -47,7 +52,7 @@ def _strip_release(text: bytes) -> bytes:
 def _strip_notes(text: bytes) -> bytes:
     """Keep only the objects at the end. Nothing marks where notes end, and the output of another command may follow them."""
     end = len(text)
-    for start in reversed([0, *[each.start() for each in SEPARATOR.finditer(text)]]):
+    for start in reversed([0, *[separator.start() for separator in SEPARATOR.finditer(text)]]):
         if start == 0 or not _has_only_objects(text[start:end]):
             first = text.rfind(b"\napiVersion:", start, end)
             if first >= 0 and _has_only_objects(text[first:end]):
@@ -61,10 +66,10 @@ def _strip_notes(text: bytes) -> bytes:
 
 def _has_only_objects(text: bytes) -> bool:
     try:
-        values = [json.loads(each) for each in documents(text)]
+        values = [json.loads(document) for document in documents(text)]
     except (NotYaml, RecursionError):
         return False
-    return all(each is None or (isinstance(each, dict) and "kind" in each) for each in values)
+    return all(value is None or (isinstance(value, dict) and "kind" in value) for value in values)
 
 
 def _blank(text: bytes) -> bytes:

@@ -1,6 +1,8 @@
-"""Jobs that an input only implies: hooks of Helm and Argo CD, and the Jobs whose finished pods a dump has.
+"""Finds Jobs that would otherwise be ignored, but whose pods a PodDisruptionBudget or a Service selects.
 
-Their pods matter if a budget or a Service selects them, which charts cause by giving all pods the same labels.
+Charts often give all their pods the same labels. Then the pod of a migration hook can block a drain, or receive traffic, so
+`kubeproof manifests` must take it into account. `find_hook` recognizes the hooks of Helm and Argo CD, `take_selected_hooks`
+brings back those that the decoder has set aside, and `revive_finished_jobs` adds Jobs for the finished pods in a dump.
 """
 
 from __future__ import annotations
@@ -51,14 +53,14 @@ def find_hook(job: Object) -> Hook | None:
 def find_selecting(objects: Iterable[Object], namespace: str, labels: Mapping[str, str]) -> list[Object]:
     """Return the budgets and Services among some objects that select a pod."""
     selecting = []
-    for each in objects:
-        if each["kind"] not in ("PodDisruptionBudget", "Service") or each["metadata"]["namespace"] != namespace:
+    for value in objects:
+        if value["kind"] not in ("PodDisruptionBudget", "Service") or value["metadata"]["namespace"] != namespace:
             continue
-        selector = each["spec"].get("selector")
-        if each["kind"] == "Service":
+        selector = value["spec"].get("selector")
+        if value["kind"] == "Service":
             selector = {"matchLabels": selector} if selector else None
         if selector_of(selector).matches(labels):
-            selecting.append(each)
+            selecting.append(value)
     return selecting
 
 
@@ -69,15 +71,14 @@ def labels_of_pods(name: str, template: Object) -> dict[str, str]:
 
 def take_selected_hooks(decoder: Decoder, objects: Sequence[Found], namespace: str | None) -> list[Found]:
     """Take the hooks of Helm whose pods are selected out of those that a decoder has omitted."""
-    values = [each.value for each in objects if each.kind.name in ("PodDisruptionBudget", "Service")]
+    selecting = [found.value for found in objects if found.kind.name in ("PodDisruptionBudget", "Service")]
     taken = []
     for number, manifest in enumerate([*decoder.hooks], len(objects)):
         hook = find_hook(manifest.value)
-        if (
-            not values
-            or (manifest.value["apiVersion"], manifest.value["kind"]) != ("batch/v1", "Job")
-            or not (hook and hook.runs)
-        ):
+        if not selecting:
+            continue
+        is_job = (manifest.value["apiVersion"], manifest.value["kind"]) == ("batch/v1", "Job")
+        if not (is_job and hook and hook.runs):
             continue
         try:
             job = Decoder(is_strict=False).decode(
@@ -86,17 +87,20 @@ def take_selected_hooks(decoder: Decoder, objects: Sequence[Found], namespace: s
         except InvalidInput:  # It stays among the omitted hooks, which the output names.
             continue
         labels = labels_of_pods(job.ref.name, job.value.get("spec", {}).get("template", {}))
-        if find_selecting(values, job.ref.namespace, labels):
+        if find_selecting(selecting, job.ref.namespace, labels):
             decoder.hooks.remove(manifest)
             taken.append(job)
     return taken
 
 
 def revive_finished_jobs(objects: Sequence[Found]) -> Iterator[Found]:
-    """Yield a Job for the first finished pod of a dump that each budget selects. It leaves such a pod, and needs no capacity."""
-    budgets = [each.value for each in objects if each.kind.name == "PodDisruptionBudget"]
-    given = {each.ref: each for each in objects}
-    active = {controller_of(each.value) for each in objects if each.kind.name == "Pod" and not is_finished(each)}
+    """Yield a Job for the first finished pod of a dump that each budget selects.
+
+    The Job needs no capacity. Its only purpose is to leave such a finished pod behind in the search.
+    """
+    budgets = [found.value for found in objects if found.kind.name == "PodDisruptionBudget"]
+    given = {found.ref: found for found in objects}
+    active = {controller_of(found.value) for found in objects if found.kind.name == "Pod" and not is_finished(found)}
     for pod in filter(is_finished, objects):
         owner = controller_of(pod.value)
         labels = pod.value["metadata"].get("labels", {})
@@ -106,7 +110,7 @@ def revive_finished_jobs(objects: Sequence[Found]) -> Iterator[Found]:
         job = given.get(owner)
         if not selecting or (job and "ttlSecondsAfterFinished" in job.value["spec"]):
             continue
-        budgets = [each for each in budgets if each not in selecting]
+        budgets = [budget for budget in budgets if budget not in selecting]
         labels = {key: text for key, text in labels.items() if key not in (*NAME_LABELS, *UID_LABELS)}
         value = {
             "apiVersion": "batch/v1",

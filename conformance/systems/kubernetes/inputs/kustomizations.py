@@ -1,4 +1,9 @@
-"""What a kustomization is made of: the files and folders that it names, also those of its bases."""
+"""Lists the files, folders and URLs that a kustomization loads, without running kustomize.
+
+`read_parts` follows a kustomization.yaml through its bases, components, patches and plugins. `applications` uses the result to
+tell overlays from their bases, and to avoid checking their files again as plain manifests. `rendering` uses it to detect remote
+resources, and to trace rendered objects back to their files.
+"""
 
 from __future__ import annotations
 
@@ -63,7 +68,8 @@ def _add_fields(parts: Parts, folder: Path, value: Any, *, has_plugins: bool = F
         if REMOTE.match(name):
             parts.remote.append(name)
         elif "\n" in name or "\0" in name:  # A patch or the configuration of a plugin may be written in place.
-            parts.remote += INLINE_URL.findall(name) if is_plugin else []
+            if is_plugin:
+                parts.remote += INLINE_URL.findall(name)
         elif os.path.isdir(path := Path(os.path.realpath(folder / name))):
             _add_folder(parts, path, has_plugins=is_plugin)
         elif key in RESOURCES and not is_plugin:
@@ -77,10 +83,10 @@ def _add_fields(parts: Parts, folder: Path, value: Any, *, has_plugins: bool = F
 def _find_texts(value: Any, key: str) -> Iterator[tuple[str, str]]:
     """Yield each path in a value, with the name of its field."""
     if isinstance(value, dict):
-        for name, each in value.items():
-            yield from _find_texts(each, name)
+        for name, child in value.items():
+            yield from _find_texts(child, name)
     elif isinstance(value, list):
-        for each in value:
-            yield from _find_texts(each, key)
+        for child in value:
+            yield from _find_texts(child, key)
     elif isinstance(value, str) and key in (*RESOURCES, *PLUGINS, *PATHS):
         yield key, value

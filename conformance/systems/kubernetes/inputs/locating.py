@@ -1,4 +1,9 @@
-"""Finds the file of a repository in which a rendered object is written."""
+"""Traces an object that Helm or kustomize has rendered back to its file and line in the repository.
+
+A line of the rendered output is of no use in a report, since the user edits the sources. For a chart, Helm's `# Source:`
+comment names the template. kustomize gives no such hint, so its objects are matched with those in the resource files by kind
+and name. `rendering` uses both.
+"""
 
 from __future__ import annotations
 
@@ -28,16 +33,18 @@ def locate_in_chart(folder: Path, kind: str, source: str | None) -> Location:
 
 
 class Written:
-    """The objects in some files, by which those that kustomize prints are found again."""
+    """An index of the objects in a kustomization's resource files."""
 
     def __init__(self, files: Iterable[Path]) -> None:
         self._places: list[tuple[str, str, Location]] = []
         for file in files:
             with suppress(InvalidInput):
-                for each in read_manifests([os.path.relpath(file)], Limits()):
-                    self._places.append((each.value["kind"], each.name, Location(each.origin.file, each.origin.line)))
+                for manifest in read_manifests([os.path.relpath(file)], Limits()):
+                    self._places.append(
+                        (manifest.value["kind"], manifest.name, Location(manifest.origin.file, manifest.origin.line))
+                    )
 
     def locate(self, kind: str, name: str) -> Location | None:
-        """Return the place of an object. An overlay may have added a prefix and a suffix to its name."""
-        fitting = [(own, place) for own_kind, own, place in self._places if own_kind == kind and own and own in name]
-        return max(fitting, key=lambda each: len(each[0]))[1] if fitting else None
+        """Return where an object is written. An overlay may add a prefix and a suffix to its name, so the longest match wins."""
+        fitting = [(own, location) for own_kind, own, location in self._places if own_kind == kind and own and own in name]
+        return max(fitting, key=lambda candidate: len(candidate[0]))[1] if fitting else None

@@ -1,7 +1,8 @@
-"""What `kubectl apply` and `helm upgrade` make of a deployed object: a merge of it, the last manifest and the new one.
+"""The three-way merge of `kubectl apply` and `helm upgrade`: of the live object, the last manifest and the new one.
 
-A field of the new manifest is set. One that only the last manifest had is removed, and gets its default. All others stay,
-also those that the API server has defaulted. So `serviceAccount` keeps the name of a `serviceAccountName` that is removed.
+`kubeproof manifests --from` must explore the object that the cluster will really have, which is not simply the new manifest. A
+field of the new manifest is set. One that only the last manifest had is removed, and gets its default. All others stay,
+including those that the API server has defaulted. So `serviceAccount` keeps the name of a `serviceAccountName` that is removed.
 """
 
 from __future__ import annotations
@@ -47,7 +48,7 @@ def merge(deployed: Found, live: Object, new: Found) -> Object:
         return new.value
     kind = new.kind
     merged = _merge_fields(last or {}, read_written(new), live, type_of(kind.api_version, kind.name))
-    merged = {name: each for name, each in merged.items() if name not in NOT_MERGED}
+    merged = {name: content for name, content in merged.items() if name not in NOT_MERGED}
     merged |= {name: new.value[name] for name in NOT_MERGED if name in new.value}
     value, _ = decode(merged, kind.api_version, kind.name)
     kind.strategy.default(value)
@@ -55,7 +56,7 @@ def merge(deployed: Found, live: Object, new: Found) -> Object:
 
 
 def _merge_fields(last: Object, new: Object, live: Object, type_: Type | None) -> Object:
-    merged = {name: each for name, each in live.items() if name in new or name not in last}
+    merged = {name: content for name, content in live.items() if name in new or name not in last}
     for name, value in new.items():
         field = type_.fields.get(name) if type_ else None
         strategies = field.patch_strategy.split(",") if field else []
@@ -73,7 +74,7 @@ def _merge_fields(last: Object, new: Object, live: Object, type_: Type | None) -
 
 
 def _merge_member(last: Any, new: Object, live: Object, type_: Type | None, strategies: list[str]) -> Object:
-    """A union, such as the strategy of a Deployment, keeps only the fields of the new manifest once it changes."""
+    """Merge a nested object. A union, such as a Deployment's strategy, keeps only the new manifest's fields once it changes."""
     merged = _merge_fields(last if isinstance(last, dict) else {}, new, live, type_)
     if "retainKeys" in strategies and merged != live:
         return {name: each for name, each in merged.items() if name in new}
@@ -81,14 +82,16 @@ def _merge_member(last: Any, new: Object, live: Object, type_: Type | None, stra
 
 
 def _merge_elements(last: Any, new: list[Any], live: list[Any], type_: Type | None, key: str, strategies: list[str]) -> list[Any]:
-    before, wanted, present = [_index(each, key) for each in (last, new, live)]
+    before, wanted, present = [_index(elements, key) for elements in (last, new, live)]
     if len(wanted) < len(new) or len(present) < len(live):  # The same port for TCP and UDP, or a variable that is set twice.
         return new
-    merged = [_merge_member(before.get(name), each, present.get(name, {}), type_, strategies) for name, each in wanted.items()]
-    return [*merged, *[each for name, each in present.items() if name not in wanted and name not in before]]
+    merged = [
+        _merge_member(before.get(name), element, present.get(name, {}), type_, strategies) for name, element in wanted.items()
+    ]
+    return [*merged, *[element for name, element in present.items() if name not in wanted and name not in before]]
 
 
 def _index(elements: Any, key: str) -> dict[str, Object]:
     if not isinstance(elements, list):
         return {}
-    return {str(each.get(key)): each for each in elements if isinstance(each, dict)}
+    return {str(element.get(key)): element for element in elements if isinstance(element, dict)}

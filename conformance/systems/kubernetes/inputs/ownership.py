@@ -1,7 +1,10 @@
-"""Tells the objects that own pods or render manifests from the harmless ones, also among kinds that are not known.
+"""Guesses whether a custom resource leads to pods, like a HelmRelease, or only configures something, like a Certificate.
 
-A wrong "harmless" would let a check pass without the workloads, and a wrong "owner" costs a line of configuration. So an unknown
-kind is an owner as soon as its name or one of its fields suggests it.
+`kubeproof manifests` cannot explore the pods of an unknown operator, and must then report `unknown` instead of `holds`. The
+guess uses tables of well-known groups and kinds, the kind's name, and telltale fields such as `replicas`.
+
+A wrong "harmless" would let a check pass without the workloads, while a wrong "owner" costs a line of configuration. So an
+unknown kind is an owner as soon as its name or one of its fields suggests it.
 """
 
 from __future__ import annotations
@@ -82,7 +85,7 @@ def explain_ownership(value: Object) -> str:
     kind = value["kind"]
     if reason := OWNERS.get(group, {}).get(kind):
         return reason
-    if is_built_in_group(group) or any(f".{group}".endswith(f".{each}") for each in HARMLESS_GROUPS):
+    if is_built_in_group(group) or any(f".{group}".endswith(f".{harmless}") for harmless in HARMLESS_GROUPS):
         return ""
     if HARMLESS_KINDS.search(kind) and (kind in CONFIGURING or not _find_field(value.get("spec"), "spec", TEMPLATE_FIELDS)):
         return ""
@@ -103,7 +106,7 @@ def _get_group(value: Object) -> str:
 def _find_field(value: Any, path: str, names: re.Pattern[str]) -> str:
     """Return the first field that describes pods or charts, or ""."""
     if isinstance(value, list):
-        return next(filter(None, (_find_field(each, f"{path}[{index}]", names) for index, each in enumerate(value))), "")
+        return next(filter(None, (_find_field(child, f"{path}[{index}]", names) for index, child in enumerate(value))), "")
     if not isinstance(value, dict):
         return ""
     for name in value:
@@ -111,4 +114,4 @@ def _find_field(value: Any, path: str, names: re.Pattern[str]) -> str:
             return f"{path}.{name}"
     if value.get("kind") in BUILT_IN and "spec" in value:
         return f"a {value['kind']} in {path}"
-    return next(filter(None, (_find_field(each, f"{path}.{name}", names) for name, each in value.items())), "")
+    return next(filter(None, (_find_field(child, f"{path}.{name}", names) for name, child in value.items())), "")

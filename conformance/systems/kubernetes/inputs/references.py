@@ -1,4 +1,9 @@
-"""The objects without which a pod is not created, not scheduled or not started."""
+"""Lists the objects that a pod spec refers to and cannot run without.
+
+These are its namespace, ServiceAccount, classes and claims, and the ConfigMaps and Secrets, down to single keys, in its
+environment and volumes. `kubeproof manifests --from` compares them with what a new release removes, to find pods that could no
+longer be created, scheduled or started.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +38,7 @@ def find_references(namespace: str, spec: Object) -> Iterator[Reference]:
             yield Reference(Ref(kind, "", spec[field]))
     mounted = set()
     for container in (*spec.get("initContainers", ()), *spec["containers"]):
-        mounted.update([each["name"] for each in container.get("volumeMounts", ())])
+        mounted.update([mount["name"] for mount in container.get("volumeMounts", ())])
         yield from _find_in_environment(namespace, container)
     for volume in spec.get("volumes") or ():
         if claim := volume.get("persistentVolumeClaim"):
@@ -44,10 +49,10 @@ def find_references(namespace: str, spec: Object) -> Iterator[Reference]:
 
 def _find_in_environment(namespace: str, container: Object) -> Iterator[Reference]:
     for kind, word in SOURCES.items():
-        for each in container.get("envFrom", ()):
-            yield from _require(kind, namespace, each.get(f"{word}Ref"))
-        for each in container.get("env", ()):
-            yield from _require(kind, namespace, each.get("valueFrom", {}).get(f"{word}KeyRef"))
+        for source in container.get("envFrom", ()):
+            yield from _require(kind, namespace, source.get(f"{word}Ref"))
+        for variable in container.get("env", ()):
+            yield from _require(kind, namespace, variable.get("valueFrom", {}).get(f"{word}KeyRef"))
 
 
 def _find_in_volume(namespace: str, volume: Object) -> Iterator[Reference]:
@@ -57,10 +62,11 @@ def _find_in_volume(namespace: str, volume: Object) -> Iterator[Reference]:
 
 
 def _require(kind: str, namespace: str, source: Object | None) -> Iterator[Reference]:
+    """Yield the references of a ConfigMap or Secret source, unless it is optional: the object, and each key that it names."""
     if not source or source.get("optional"):
         return
     target = Ref(kind, namespace, source.get("name") or source.get("secretName", ""))
     yield Reference(target)
-    for each in (source, *source.get("items", ())):
-        if "key" in each:
-            yield Reference(target, each["key"])
+    for item in (source, *source.get("items", ())):
+        if "key" in item:
+            yield Reference(target, item["key"])

@@ -1,4 +1,9 @@
-"""Explores manifests, and makes a result of each event, with its incident reports, suggestions and Runs."""
+"""Explores one application, and builds the `Result` that `kubeproof manifests` prints for each event.
+
+`check_manifests` runs the `exploration`, and sets aside the violations that the user has accepted or that the deployed version
+already had. Each remaining one gets its source lines, a narrative, suggested fixes and, with `--out`, a Run file. A property
+whose violation was excused is reported as not checked, never as `holds`.
+"""
 
 from __future__ import annotations
 
@@ -60,18 +65,18 @@ def check_manifests(
 ) -> list[Result]:
     """Return a result for each event. Raises InvalidInput.
 
-    Without `events`, the default events are explored. One of those that cannot happen, such as the loss of the only zone, has no
-    result, and is named with what is not modelled. The Runs of violations are written to the folder `out`.
+    Without `events`, the default events are explored. One of those that cannot happen, such as the loss of the only zone, has
+    no result, and is listed under what is not modelled. The Runs of violations are written to the folder `out`.
 
-    With `only_new`, violations that the deployed version has, too, are accepted. So they always are in the default events that
-    follow a change: who checks a change asks what it does.
+    With `only_new`, violations that the deployed version also has are accepted. In the default events that follow a change they
+    always are, since a user who checks a change wants to know what that change does.
     """
     chosen = events or (DEFAULT_EVENTS if problem.old is None else DEFAULT_EVENTS_OF_CHANGE)
     exploration = explore(problem, chosen, limits, executor=executor or InProcess(), progress=progress)
-    outcomes = [each for each in exploration.outcomes if events or each.properties] or [*exploration.outcomes]
+    outcomes = [outcome for outcome in exploration.outcomes if events or outcome.properties] or [*exploration.outcomes]
     omitted = [f"the event {each.event}: {'; '.join(each.reasons)}" for each in exploration.outcomes if each not in outcomes]
     chart = inputs.application.chart if inputs.application else None
-    notes = [note for each in outcomes for note in _list_notes(each, problem)]
+    notes = [note for outcome in outcomes for note in _list_notes(outcome, problem)]
     basis = ManifestsDetails(
         release=problem.release.label,
         chart=RenderedChart(chart.folder, [*chart.values]) if chart else None,
@@ -79,10 +84,10 @@ def check_manifests(
         assumptions_made=[*dict.fromkeys([*inputs.assumptions, *exploration.assumptions])],
         not_modelled=[*dict.fromkeys([*inputs.not_modelled, *_remarks(exploration.not_modelled), *omitted])],
     )
-    compared = [each for each in outcomes if only_new or not (events or applies_change(each.event))]
-    counterexamples = [each for outcome in compared for each in outcome.counterexamples]
+    compared = [outcome for outcome in outcomes if only_new or not (events or applies_change(outcome.event))]
+    counterexamples = [example for outcome in compared for example in outcome.counterexamples]
     inherited = find_inherited(problem, inputs.former_change, counterexamples, limits, executor)
-    stand_ins = {each.ref for each in inputs.stand_ins}
+    stand_ins = {stand_in.ref for stand_in in inputs.stand_ins}
     reporter = _Reporter(
         subject,
         inputs,
@@ -91,7 +96,7 @@ def check_manifests(
         out,
         Adviser(problem, exploration.outcomes, limits, executor, finder, stand_ins) if suggest else None,
     )
-    restricted = [restrict(each, inputs.left_out, inputs.stand_ins, inputs.accepted) for each in outcomes]
+    restricted = [restrict(outcome, inputs.left_out, inputs.stand_ins, inputs.accepted) for outcome in outcomes]
     return [name_owners(reporter.result(outcome, basis), inputs.stand_ins) for outcome in restricted]
 
 
@@ -108,11 +113,11 @@ class _Reporter:
 
     def result(self, outcome: Outcome, basis: ManifestsDetails) -> Result:
         """Return the result of one event. `basis` has the fields that are the same for all events."""
-        begun = time.perf_counter()
-        reasons = [(each, self._reason_to_accept(each)) for each in outcome.counterexamples]
-        accepted = [self._accepted(each.violation, reason) for each, reason in reasons if reason is not None]
-        remaining = [each for each, reason in reasons if reason is None]
-        violations = [self._violation(each, number) for number, each in enumerate(remaining, 1)]
+        started = time.perf_counter()
+        reasons = [(example, self._reason_to_accept(example)) for example in outcome.counterexamples]
+        accepted = [self._accepted(example.violation, reason) for example, reason in reasons if reason is not None]
+        remaining = [example for example, reason in reasons if reason is None]
+        violations = [self._violation(example, number) for number, example in enumerate(remaining, 1)]
         properties, not_judged = _verdicts(outcome, violations, accepted)
         verdict, message = _summary(outcome, properties, violations, accepted)
         details = basis | EvidenceDetails(properties=properties, not_judged=not_judged, line=None, evidence=[])
@@ -129,7 +134,7 @@ class _Reporter:
             details.counterexample = first.counterexample or None
             details.line = first.line
             details.evidence = first.evidence
-        seconds = outcome.seconds + time.perf_counter() - begun
+        seconds = outcome.seconds + time.perf_counter() - started
         return Result(self.subject, KIND, verdict, violated, message, seconds, details)
 
     def _reason_to_accept(self, counterexample: Counterexample) -> str | None:
@@ -173,8 +178,8 @@ class _Reporter:
         """Return where the workloads, and the guarantee that they break, are written."""
         origins = [(ref, self.inputs.origins[ref]) for ref in _concerned(violation) if ref in self.inputs.origins]
         places = [Place(named(ref), origin.file, origin.line, origin.foreign_source) for ref, origin in origins]
-        own = [each for each in self.problem.invariants if each.name == violation.property]
-        return places + [Place(f"invariant {each.name}", each.file, each.line) for each in own]
+        own = [invariant for invariant in self.problem.invariants if invariant.name == violation.property]
+        return places + [Place(f"invariant {invariant.name}", invariant.file, invariant.line) for invariant in own]
 
     def _where(self, ref: Ref) -> str:
         return str(self.inputs.origins.get(ref) or named(ref))
@@ -182,7 +187,7 @@ class _Reporter:
 
 def _list_notes(outcome: Outcome, problem: Problem) -> list[Note]:
     losses = () if problem.strict else outcome.losses
-    return [*[Note(each.subject, f"{each.subject} {each.reason}") for each in losses], *outcome.notes]
+    return [*[Note(loss.subject, f"{loss.subject} {loss.reason}") for loss in losses], *outcome.notes]
 
 
 def _concerned(violation: Violation) -> list[Ref]:
@@ -195,18 +200,19 @@ def _verdicts(
     """Return the verdicts of the properties, and the reasons of those without one. What is excused never `holds`."""
     properties = dict(outcome.properties)
     not_judged = {}
-    for each in accepted:
-        if all(each.property != other.property for other in violations):
-            properties.pop(each.property, None)
-            not_judged[each.property] = f"its violation is accepted: {each.reason}"
+    for excused in accepted:
+        if all(excused.property != other.property for other in violations):
+            properties.pop(excused.property, None)
+            not_judged[excused.property] = f"its violation is accepted: {excused.reason}"
     for loss in outcome.losses:
         if properties.get(loss.property) is Verdict.HOLDS:
             del properties[loss.property]
             not_judged[loss.property] = "it fails only by the losses in the notes, which --strict makes violations"
-    for name in AT_REST if outcome.is_blocked else ():
-        if properties.get(name) is Verdict.HOLDS:
-            del properties[name]
-            not_judged[name] = "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
+    if outcome.is_blocked:
+        for name in AT_REST:
+            if properties.get(name) is Verdict.HOLDS:
+                del properties[name]
+                not_judged[name] = "the blocked upgrade leaves a node cordoned for all workloads: the event drain checks that"
     unknown = [name for name, verdict in properties.items() if verdict is Verdict.UNKNOWN]
     return properties, not_judged | dict.fromkeys(unknown, "; ".join(outcome.reasons))
 

@@ -1,7 +1,10 @@
-"""A counterexample as a Run that has all that it depends on, and the way back without a search (docs/run-format.md).
+"""Saves a counterexample of `kubeproof manifests` as a Run file, and replays such a file (docs/run-format.md).
 
-The objects come first, an event each: a dump of a cluster would be too long for the header. All wording is in `args.sentence`,
-which is never compared.
+The file is self-contained: after the header come all input objects, with confidential values redacted, then the steps, then the
+violation. Each object is an event of its own, because the dump of a cluster would be too long for the header.
+
+`retrace` takes the recorded steps again without a search, and compares their effects with the file. All wording is in
+`args.sentence`, which is never compared, so stored files survive a change of the narration.
 """
 
 from __future__ import annotations
@@ -83,7 +86,7 @@ class _StepArguments(Struct):
 
 
 class Retraced(NamedTuple):
-    """A Run that has happened again: its counterexample, and the number of its events."""
+    """A replayed Run: its counterexample, the source locations of its objects, and the number of its events."""
 
     counterexample: Counterexample
     places: tuple[Place, ...]
@@ -101,13 +104,14 @@ def write(file: LineSink, source: str, problem: Problem, counterexample: Counter
         problem.single_replicas,
         problem.scores,
         tuple(
-            _Invariant(each.name, "eventually" if each.is_eventual else "always", each.expression) for each in problem.invariants
+            _Invariant(invariant.name, "eventually" if invariant.is_eventual else "always", invariant.expression)
+            for invariant in problem.invariants
         ),
         tuple(_StoredPlace(*structs.astuple(place)) for place in places),
         problem.change,
         problem.release,
     )
-    concealer = Concealer(lambda field: any(each.may_read(*field) for each in problem.invariants))
+    concealer = Concealer(lambda field: any(invariant.may_read(*field) for invariant in problem.invariants))
     objects = [
         Event(action=action, actor="input", args={"object": concealer.conceal(value), SENTENCE: named(ref_of(value))})
         for action, values in ((OLD_OBJECT, problem.old or ()), (OBJECT, problem.objects))
@@ -132,7 +136,7 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
     if not recorded or not objects[OBJECT]:
         raise InvalidInput(path, 1, "expected objects and steps after the header")
     steps = [
-        (line, _converted(path, line, each.args, _StepArguments, "args").key) for line, each in recorded if each.action == STEP
+        (line, _converted(path, line, event.args, _StepArguments, "args").key) for line, event in recorded if event.action == STEP
     ]
     known = {ref_of(value) for values in objects.values() for value in values}
     if not options.group or not known.issuperset(options.group):
@@ -148,17 +152,19 @@ def retrace(path: str, run: RunReader[Event], limits: Limits) -> Retraced:
         raise InvalidInput(path, None, str(error)) from error
     if found is None:
         raise Different(last, "property", f"a violation of {options.property} after the last step", "none")
-    for numbered, seen in zip_longest(recorded, _events(found)):
+    for numbered, actual in zip_longest(recorded, _events(found)):
         line, expected = numbered or (last + 1, None)
-        if _structure(expected) != _structure(seen):
-            raise Different.of(line, _structure(expected), _structure(seen))
+        if _structure(expected) != _structure(actual):
+            raise Different.of(line, _structure(expected), _structure(actual))
     places = tuple(Place(*structs.astuple(place)) for place in options.places)
     return Retraced(found, places, len(recorded) + sum(map(len, objects.values())))
 
 
 def _problem(options: _Options, objects: list[Json], old: list[Json]) -> Problem:
-    invariants = [Invariant(each.name, each.expression, each.when == "eventually", "options") for each in options.invariants]
-    resolved = tuple(each.resolved(READABLE) for each in invariants)
+    invariants = [
+        Invariant(stored.name, stored.expression, stored.when == "eventually", "options") for stored in options.invariants
+    ]
+    resolved = tuple(invariant.resolved(READABLE) for invariant in invariants)
     # Every violation is one of the strict problem, too.
     return Problem(
         tuple(objects),
@@ -206,7 +212,7 @@ def _state(before: Placement, after: Placement) -> Json:
 def _structure(event: Event | None) -> Event | None:
     if event is None:
         return None
-    return msgspec.structs.replace(event, args={name: each for name, each in (event.args or {}).items() if name != SENTENCE})
+    return msgspec.structs.replace(event, args={name: value for name, value in (event.args or {}).items() if name != SENTENCE})
 
 
 def _converted(path: str, line: int, value: object, type_: type[T], field: str) -> T:
