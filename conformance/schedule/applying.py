@@ -1,4 +1,10 @@
-"""Applies a manifest to the part of a saved cluster that its controllers and admission read."""
+"""Applies a manifest on top of a cluster dump in an in-process API server, for `kubeproof schedule`.
+
+Loading a large dump into the server would be slow, and most of it is read only by the scheduler. So `change_of` selects the
+part that admission and the manifest's controllers need, such as quotas, classes and the workloads' own pods, and `prepare`
+stores just that. A workload that already exists in the cluster keeps its UID, so that `apply` starts a rollout of its pods
+instead of a second installation.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +29,7 @@ OF_SERVER = ("uid", "resourceVersion", "creationTimestamp", "deletionTimestamp",
 
 
 class Change(NamedTuple):
-    """A manifest, by what happens to its objects, and its cluster."""
+    """The objects of a manifest and of its cluster, sorted by what is done with them."""
 
     workloads: list[Found]
     """Pods, and the objects that create pods."""
@@ -37,23 +43,24 @@ class Change(NamedTuple):
 
 def change_of(cluster: Sequence[Found], manifest: Sequence[Found]) -> Change:
     """Sort the objects. Those of the manifest replace those of the cluster, but a claim that exists keeps its volume."""
-    present = {each.ref: each for each in cluster if not is_finished(each)}
-    present |= {each.ref: each for each in missing_replica_sets([*present.values()])}
-    workloads = [_as_written(each) for each in scaled(manifest, _replicas([*present.values()])) if template_of(each.value)]
-    workloads = [_succeeding(each, present) for each in {each.ref: each for each in workloads}.values()]
-    present |= {each.ref: each for each in missing_replica_sets([*present.values(), *workloads])}
+    present = {entry.ref: entry for entry in cluster if not is_finished(entry)}
+    present |= {entry.ref: entry for entry in missing_replica_sets([*present.values()])}
+    workloads = [_as_written(entry) for entry in scaled(manifest, _replicas([*present.values()])) if template_of(entry.value)]
+    workloads = [_succeeding(entry, present) for entry in {entry.ref: entry for entry in workloads}.values()]
+    present |= {entry.ref: entry for entry in missing_replica_sets([*present.values(), *workloads])}
     volumes = []
-    for each in manifest:
-        if each.kind.name in (CLAIM, VOLUME) and not each.is_saved:
-            volumes += [each] * (each.ref not in present)
-        elif not template_of(each.value) and (each.kind.name != CLAIM or each.ref not in present):
-            present[each.ref] = each
-    own = {each.ref for each in workloads}
-    present = {ref: each for ref, each in present.items() if ref not in own}
-    own |= {ref for ref, each in present.items() if ref.kind == "ReplicaSet" and controller_of(each.value) in own}
-    namespaces = {"", *[each.ref.namespace for each in (*workloads, *volumes)]}
+    for entry in manifest:
+        if entry.kind.name in (CLAIM, VOLUME) and not entry.is_saved:
+            if entry.ref not in present:
+                volumes.append(entry)
+        elif not template_of(entry.value) and (entry.kind.name != CLAIM or entry.ref not in present):
+            present[entry.ref] = entry
+    own = {entry.ref for entry in workloads}
+    present = {ref: entry for ref, entry in present.items() if ref not in own}
+    own |= {ref for ref, entry in present.items() if ref.kind == "ReplicaSet" and controller_of(entry.value) in own}
+    namespaces = {"", *[entry.ref.namespace for entry in (*workloads, *volumes)]}
     with_quota = {ref.namespace for ref in present if ref.kind == "ResourceQuota"}
-    has_daemons = any(each.kind.name == "DaemonSet" for each in workloads)
+    has_daemons = any(entry.kind.name == "DaemonSet" for entry in workloads)
 
     def is_stored(found: Found) -> bool:
         kind, namespace, name = found.ref
@@ -64,16 +71,16 @@ def change_of(cluster: Sequence[Found], manifest: Sequence[Found]) -> Change:
         is_read = kind in (*SETTINGS, CLAIM) or (kind == "Pod" and namespace in with_quota)
         return namespace in namespaces and (is_read or controller_of(found.value) in own)
 
-    stored = {ref: each for ref, each in present.items() if is_stored(each)}
-    return Change(workloads, volumes, [*stored.values()], [each for ref, each in present.items() if ref not in stored])
+    stored = {ref: entry for ref, entry in present.items() if is_stored(entry)}
+    return Change(workloads, volumes, [*stored.values()], [entry for ref, entry in present.items() if ref not in stored])
 
 
 def prepare(server: Alone, change: Change) -> None:
     """Store what the cluster has."""
-    for each in (*change.workloads, *change.volumes):
-        admission.prepare_namespace(server, each.value)
-    for each in change.stored:
-        admission.store(server, each)
+    for found in (*change.workloads, *change.volumes):
+        admission.prepare_namespace(server, found.value)
+    for found in change.stored:
+        admission.store(server, found)
 
 
 def apply(server: Alone, found: Found) -> None:
@@ -91,35 +98,36 @@ def apply(server: Alone, found: Found) -> None:
 
 
 def _replicas(cluster: Sequence[Found]) -> dict[Ref, int]:
-    """A dump may have the ReplicaSets of a Deployment, but not the Deployment."""
+    """Return the replicas of each workload. A dump may lack a Deployment, and then those of its ReplicaSets are summed."""
     of_sets: Counter[Ref] = Counter()
-    for each in cluster:
-        if each.kind.name == "ReplicaSet" and (owner := controller_of(each.value)):
-            of_sets[owner] += each.value["spec"]["replicas"]
+    for found in cluster:
+        if found.kind.name == "ReplicaSet" and (owner := controller_of(found.value)):
+            of_sets[owner] += found.value["spec"]["replicas"]
     return dict(of_sets) | replicas_of(cluster)
 
 
 def _as_written(found: Found) -> Found:
-    """A workload without what a server has set. A CronJob stands for one of its Jobs, which has as much time as it needs."""
-    metadata = {name: each for name, each in found.value["metadata"].items() if name not in OF_SERVER}
+    """Remove from a workload what a server has set. A CronJob becomes one of its Jobs, and a Job loses its deadline."""
+    metadata = {name: content for name, content in found.value["metadata"].items() if name not in OF_SERVER}
     kind = found.kind
     spec = found.value["spec"]
     if kind.name == "CronJob":
         kind = BY_RESOURCE["jobs"]
         spec = spec["jobTemplate"]["spec"]
     if kind.name == "Job":
-        spec = {name: each for name, each in spec.items() if name != "activeDeadlineSeconds"}
-        spec |= {"manualSelector": True} if "selector" in spec else {}
+        spec = {name: content for name, content in spec.items() if name != "activeDeadlineSeconds"}
+        if "selector" in spec:
+            spec["manualSelector"] = True
     return Found(kind, {"apiVersion": kind.api_version, "kind": kind.name, "metadata": metadata, "spec": spec}, found.origin)
 
 
 def _succeeding(workload: Found, cluster: Mapping[Ref, Found]) -> Found:
-    """A workload with the uid and status of its earlier version, which the cluster has or its objects name as their owner."""
+    """Give a workload the UID and status of its earlier version, which is in the dump or in its dependents' references."""
     if "replicas" not in workload.value["spec"] and workload.kind.name != "DaemonSet":
         return workload
     earlier: Object = cluster[workload.ref].value if workload.ref in cluster else {"metadata": {}}
-    owned = (each.value["metadata"] for each in cluster.values() if controller_of(each.value) == workload.ref)
-    named = (owner["uid"] for each in owned for owner in each["ownerReferences"] if owner.get("controller"))
+    owned = (found.value["metadata"] for found in cluster.values() if controller_of(found.value) == workload.ref)
+    named = (owner["uid"] for dependent in owned for owner in dependent["ownerReferences"] if owner.get("controller"))
     uid = next(named, None) or earlier["metadata"].get("uid") or "-".join(workload.ref)
     metadata = workload.value["metadata"] | {"uid": uid}
     return workload._replace(value=workload.value | {"metadata": metadata, "status": earlier.get("status", {})})

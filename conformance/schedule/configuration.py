@@ -1,4 +1,9 @@
-"""The configuration of a scheduler that users give to a command: a KubeSchedulerConfiguration, and plugins of their own."""
+"""Loads a user's KubeSchedulerConfiguration and custom scheduler plugins, for `kubeproof schedule` and `serve`.
+
+The configuration is the same file that kube-scheduler takes. Plugins are Python classes in a file that extend the reference
+scheduler's `Plugin`, so that users can try out a filter or a score without building a scheduler. Mistakes in either are
+reported as invalid input.
+"""
 
 from __future__ import annotations
 
@@ -24,36 +29,37 @@ def configured(config: str | None, plugins: str | None, limits: Limits) -> Itera
     context lasts, and an error that they raise there names their line.
     """
     with ExitStack() as stack:
-        own = _plugins(plugins, stack) if plugins else {}
-        value = _read_value(config, limits) if config else _enabling(own)
+        custom = _plugins(plugins, stack) if plugins else {}
+        value = _read_value(config, limits) if config else _enabling(custom)
         try:
-            configuration = read(value, {**PLUGINS, **own})
+            configuration = read(value, {**PLUGINS, **custom})
         except InvalidConfiguration as error:
             raise InvalidInput(config or plugins or "", None, str(error)) from None
         yield configuration
 
 
 def _read_value(path: str, limits: Limits) -> Any:
-    values = [each.value for each in read_documents(path, limits)]
+    values = [document.value for document in read_documents(path, limits)]
     if len(values) != 1:
         raise InvalidInput(path, None, f"expected one {KIND}, got {len(values) or 'an empty file'}")
     return values[0]
 
 
 def _enabling(plugins: Mapping[str, type[Plugin]]) -> Any:
+    """Return a configuration that adds these plugins to the default profile."""
     everywhere = {"enabled": [{"name": name} for name in plugins]}
     return {"apiVersion": API_VERSION, "kind": KIND, "profiles": [{"plugins": {"multiPoint": everywhere}}]}
 
 
 def _plugins(path: str, stack: ExitStack) -> Mapping[str, type[Plugin]]:
-    """The classes in a file that are plugins, by their names."""
+    """Import a Python file, and return the plugin classes that it defines, by name."""
     from kubeproof.conformance.explore.own_file import MODULE, File  # it imports numpy, which would slow the start of serve
 
     if not path.endswith(".py"):
         raise InvalidInput(path, None, "expected a Python file, FILE.py")
     module = stack.enter_context(File(Path(path)).imported())
-    classes = [each for each in vars(module).values() if isinstance(each, type) and each.__module__ == MODULE]
-    plugins = {each.name: each for each in classes if issubclass(each, Plugin) and isinstance(getattr(each, "name", None), str)}
+    classes = [value for value in vars(module).values() if isinstance(value, type) and value.__module__ == MODULE]
+    plugins = {cls.name: cls for cls in classes if issubclass(cls, Plugin) and isinstance(getattr(cls, "name", None), str)}
     if not plugins:
         raise InvalidInput(path, None, "expected a class that extends kubeproof.impl.scheduler.framework.Plugin and has a `name`")
     return plugins

@@ -1,6 +1,11 @@
-"""Runs the controllers of the reference on a manifest, and places their pods one by one, until nothing changes any more.
+"""Simulates the installation of a manifest in a saved cluster, to find out where all its pods would go.
 
-Stand-ins do the rest at once: a pod with a node is ready, a deleted one is gone, and a claim gets a volume in its pod's zone.
+For `kubeproof schedule`, scheduling the pod template once is not enough: each replica changes the situation for the next, and a
+rollout also frees capacity. So the reference's controllers run against an in-process API server, and their pods are scheduled
+one by one until nothing changes any more.
+
+There are no kubelets or storage drivers. A bound pod is ready immediately, a deleted one is removed immediately, and a claim
+gets a volume in its pod's zone.
 """
 
 from __future__ import annotations
@@ -60,7 +65,7 @@ class Attempt(NamedTuple):
 
 @dataclass(slots=True)
 class Installed:
-    """How it has ended. Of the pods that were decided on, only those count that still exist."""
+    """The outcome of an installation. It has decisions only about the pods that still exist at the end."""
 
     attempts: dict[str, Attempt] = field(default_factory=dict)
     """By the uid of the pod."""
@@ -71,10 +76,10 @@ class Installed:
 
 
 def snapshot_of(objects: Iterable[Found]) -> Snapshot:
-    """What the scheduler knows of a cluster."""
+    """Return the scheduler's snapshot of a cluster."""
     lists: dict[str, list[Object]] = {}
-    for each in objects:
-        lists.setdefault(each.kind.plural, []).append(each.value)
+    for found in objects:
+        lists.setdefault(found.kind.plural, []).append(found.value)
     return Snapshot.of_lists(lists)
 
 
@@ -92,13 +97,14 @@ class _Installation:
         self._pending = 0
         self._result = Installed()
         self._server = Alone(lambda: timestamp(self._now), Random(0), libraries=LIBRARIES, settings=Settings(release=release))
-        self._workloads = {each.ref: number for number, each in enumerate(change.workloads)}
-        self._running = {each.ref for each in change.stored if each.kind.name == "Pod" and each.value["spec"].get("nodeName")}
-        self._fixed = snapshot_of([*change.others, *[each for each in change.stored if each.kind.name != "Pod"]])
+        self._workloads = {found.ref: number for number, found in enumerate(change.workloads)}
+        self._running = {found.ref for found in change.stored if found.kind.name == "Pod" and found.value["spec"].get("nodeName")}
+        self._fixed = snapshot_of([*change.others, *[found for found in change.stored if found.kind.name != "Pod"]])
         controllers = [DEPLOYMENT, DAEMON_SET, JOB, EPHEMERAL_VOLUME, volume_binder(DEFAULT)]
-        controllers += [each(AS_RELEASED) for each in (replica_set, replication_controller, stateful_set)]
-        # This one watches every kind, which takes a while.
-        controllers += [resource_quota(DEFAULT)] * any("hard" in each.value.get("spec", {}) for each in change.stored)
+        controllers += [make(AS_RELEASED) for make in (replica_set, replication_controller, stateful_set)]
+        # The quota controller watches every kind, which is slow, so it runs only if there is a quota.
+        if any("hard" in found.value.get("spec", {}) for found in change.stored):
+            controllers.append(resource_quota(DEFAULT))
         prepare(self._server, change)
         self._manager = ControllerManager(controllers, self._handle, lambda: None, release=release)
         self._processes = Processes(self._handle, lambda: self._now)
@@ -106,23 +112,24 @@ class _Installation:
 
     def run(self) -> Installed:
         self._processes.converge()
-        for each in (*self._change.volumes, *self._change.workloads):
-            apply(self._server, each)
-        wait_s = ROUND_S + max(each.value["spec"].get("minReadySeconds", 0) for each in self._change.workloads)
-        quiet = 0
-        while quiet < 2:  # The first round without a change may have started a timer.
+        for found in (*self._change.volumes, *self._change.workloads):
+            apply(self._server, found)
+        wait_s = ROUND_S + max(workload.value["spec"].get("minReadySeconds", 0) for workload in self._change.workloads)
+        quiet_rounds = 0
+        while quiet_rounds < 2:  # The first round without a change may have started a timer.
             self._now += wait_s
             self._result.rejections.clear()
             self._processes.converge()
-            quiet = 0 if self._remove_deleted() or self._place_pending() else quiet + 1
+            quiet_rounds = 0 if self._remove_deleted() or self._place_pending() else quiet_rounds + 1
         pods = {pod.uid: (workload, pod) for workload, pod in self._pods() if workload}
         self._result.kept = [(ref, pod) for uid, (ref, pod) in pods.items() if uid not in self._result.attempts]
-        self._result.attempts = {uid: each for uid, each in self._result.attempts.items() if uid in pods}
+        self._result.attempts = {uid: attempt for uid, attempt in self._result.attempts.items() if uid in pods}
         return self._result
 
     # ---- controllers
 
     def _handle(self, request: Request) -> Response:
+        """Serve a controller's request, and record why a pod or a claim is rejected."""
         self._limits.check()
         resource = requests.collection_of(request.path)[0] if request.method == "POST" else None
         if resource == PODS and self._pending >= PENDING_MAX:
@@ -133,7 +140,8 @@ class _Installation:
             value["metadata"]["namespace"] = requests.collection_of(request.path)[1]
             reason = conceal_rejection(response.body["message"])
             self._result.rejections.setdefault(self._workload_of(value) or self._user_of(value), reason)
-        self._pending += resource == PODS and response.code == 201
+        if resource == PODS and response.code == 201:
+            self._pending += 1
         return response
 
     def _workload_of(self, value: Object) -> Ref | None:
@@ -144,11 +152,12 @@ class _Installation:
         return ref if ref in self._workloads else None
 
     def _user_of(self, claim: Object) -> Ref:
-        """The name of a claim contains that of its StatefulSet or its pod."""
-        return max(self._workloads, key=lambda ref: len(ref.name) * (ref.name in claim["metadata"].get("name", "")))
+        """Return the workload with the longest name that is part of a claim's name, as that of its StatefulSet or pod is."""
+        name = claim["metadata"].get("name", "")
+        return max(self._workloads, key=lambda ref: len(ref.name) if ref.name in name else 0)
 
     def _pods(self) -> Iterator[tuple[Ref | None, PodInfo]]:
-        return ((self._workload_of(each), PodInfo(each)) for each in self._manager.view.all(PODS))
+        return ((self._workload_of(pod), PodInfo(pod)) for pod in self._manager.view.all(PODS))
 
     # ---- the scheduler
 
@@ -165,7 +174,7 @@ class _Installation:
                 placed.append(pod)
         snapshot = self._snapshot(placed)
         self._pending = len(pending)
-        for workload, pod in sorted(pending, key=lambda each: (-each[1].priority, self._workloads[each[0]])):
+        for workload, pod in sorted(pending, key=lambda entry: (-entry[1].priority, self._workloads[entry[0]])):
             self._limits.check()
             decision = self._decide(pod, snapshot)
             self._result.attempts[pod.uid] = Attempt(workload, decision)
@@ -181,8 +190,8 @@ class _Installation:
                 nodes[pod.node_name] = nodes[pod.node_name].with_pod(pod)
         snapshot = Snapshot(nodes, self._fixed.nominated, self._fixed.objects, self._fixed.node_objects)
         for resource in CHANGING:
-            for each in self._manager.view.all(resource):
-                snapshot = snapshot.with_object(resource.plural, ObjectInfo(each))
+            for value in self._manager.view.all(resource):
+                snapshot = snapshot.with_object(resource.plural, ObjectInfo(value))
         return snapshot
 
     def _bind(self, decision: Decision, node: NodeInfo) -> Snapshot:
@@ -190,15 +199,13 @@ class _Installation:
         snapshot = decision.state.snapshot
         reserved = VolumeBinding().reserve(decision.state, node)
         has_claims = isinstance(reserved, tuple) and decision.state.data.get(VolumeBinding.name)
-        for resource, info in cast("tuple[tuple[str, ObjectInfo], ...]", reserved) if has_claims else ():
-            snapshot = snapshot.with_object(resource, info)
-            is_volume = resource == PERSISTENT_VOLUMES.plural
-            write = (
-                requests.replace(PERSISTENT_VOLUMES.path("", info.name), dict(info.object))
-                if is_volume
-                else _provision(info, node)
-            )
-            self._server.handle(write)
+        if has_claims:
+            for resource, info in cast("tuple[tuple[str, ObjectInfo], ...]", reserved):
+                snapshot = snapshot.with_object(resource, info)
+                if resource == PERSISTENT_VOLUMES.plural:
+                    self._server.handle(requests.replace(PERSISTENT_VOLUMES.path("", info.name), dict(info.object)))
+                else:
+                    self._server.handle(_provision(info, node))
         path = PODS.path(*pod.key)
         if not pod.node_name:
             binding = {"metadata": {"name": pod.name}, "target": {"name": node.name}}
@@ -217,18 +224,18 @@ class _Installation:
 
 
 def _is_old(pod: PodInfo) -> bool:
-    """A pod of a StatefulSet has the name of the one that it replaces."""
+    """Whether a pod comes from the dump. Its name does not tell, since a StatefulSet reuses names."""
     return bool(pod.object["metadata"].get("creationTimestamp", "") < timestamp(BEGIN))
 
 
 def _provision(claim: ObjectInfo, node: NodeInfo) -> Request:
-    """Create the volume for a claim. One for many nodes is usually reachable from all."""
+    """Return the request that creates a claim's volume. It is tied to the node's zone, unless many nodes may mount it."""
     key = ZONE if ZONE in node.labels else HOSTNAME
     terms = [{"matchExpressions": [{"key": key, "operator": "In", "values": [node.labels.get(key, "")]}]}]
-    is_near = key in node.labels and not any(mode.endswith("Many") for mode in claim.spec["accessModes"])
+    is_pinned = key in node.labels and not any(mode.endswith("Many") for mode in claim.spec["accessModes"])
     spec = {
         **{name: claim.spec[name] for name in ("accessModes", "volumeMode")},
-        **({"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}} if is_near else {}),
+        **({"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}} if is_pinned else {}),
         "storageClassName": class_name(claim),
         "capacity": {"storage": claim.spec["resources"]["requests"]["storage"]},
         "claimRef": {"namespace": claim.namespace, "name": claim.name, "uid": claim.uid},

@@ -1,4 +1,9 @@
-"""Predicts what kube-scheduler decides about a pod, or about all pods of a manifest."""
+"""The entry point of `kubeproof schedule`: predicts kube-scheduler's decision about a pod, or about all pods of a manifest.
+
+`place` reads the dump of a cluster. An existing pod is scheduled again as if it had no node, while a manifest is installed with
+its controllers (`installation`). The verdict is `violated` if a pod fits nowhere. The result explains one decision in detail,
+with each node's scores or reason for rejection, and warns if the dump lacks kinds on which that decision depends.
+"""
 
 from __future__ import annotations
 
@@ -83,79 +88,81 @@ def place(
     `config` and `plugins` are files (configuration.py). What plugins print goes to standard error. The decision has the known
     bugs of kube-scheduler, as it is to predict what that does.
     """
-    begun = time.perf_counter()
+    started = time.perf_counter()
     decoder = Decoder(is_strict=False, release=release)
     try:
         cluster = decoder.decoded(read_manifests(files, limits))
         manifest = _manifest(wanted, cluster, decoder, limits)
-        if not any(each.kind.name == "Node" for each in (*cluster, *manifest)):
+        if not any(found.kind.name == "Node" for found in (*cluster, *manifest)):
             raise InvalidInput("--cluster", None, "expected the nodes of a cluster, too: kubectl get nodes,pods -A -o json")
-        workloads = [each for each in manifest if template_of(each.value)]
+        workloads = [found for found in manifest if template_of(found.value)]
         with redirect_stdout(sys.stderr), configured(config, plugins, limits) as configuration:
             profiles = [
-                each._replace(bugs=CORRECT) if without_bugs else each for each in configuration.with_release(release).profiles
+                profile._replace(bugs=CORRECT) if without_bugs else profile
+                for profile in configuration.with_release(release).profiles
             ]
             decide = partial(_decide, wanted, profiles)
             if len(workloads) == 1 and _is_admitted_pod(workloads[0], cluster):
                 installed = _placed_anew(workloads[0], [*cluster, *manifest], decide)
             else:
                 change = change_of(cluster, manifest)
-                installed, workloads = install(change, decide, limits, release), change.workloads
+                installed = install(change, decide, limits, release)
+                workloads = change.workloads
         limits.check()
     except LimitReached as limit:
-        return Result(wanted, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - begun)
-    verdict, texts, shown = _judged(installed, workloads)
+        return Result(wanted, KIND, Verdict.UNKNOWN, message=str(limit), seconds=time.perf_counter() - started)
+    verdict, texts, example = _judged(installed, workloads)
     omissions = _omissions(installed, [*cluster, *manifest], decoder)
-    message = " ".join([texts[0], *[f"({each})" for each in (*texts[1:], *omissions)]])
-    details = _explain_decision(shown) if shown else PlacementDetails()
+    message = " ".join([texts[0], *[f"({note})" for note in (*texts[1:], *omissions)]])
+    details = _explain_decision(example) if example else PlacementDetails()
     details.pods = [
-        PlacedPod(str(each.workload), _name(each), each.decision.node or None) for each in installed.attempts.values()
+        PlacedPod(str(attempt.workload), _name(attempt), attempt.decision.node or None) for attempt in installed.attempts.values()
     ]
     details.release = release.label
     details.ignored = dict(decoder.ignored)
     broken = SCHEDULABLE if verdict is Verdict.VIOLATED else None
-    return Result(wanted, KIND, verdict, broken, message, time.perf_counter() - begun, details)
+    return Result(wanted, KIND, verdict, broken, message, time.perf_counter() - started, details)
 
 
 # ---- what is placed
 
 
 def _manifest(wanted: str, cluster: Sequence[Found], decoder: Decoder, limits: Limits) -> list[Found]:
-    """The objects in a file or folder, or the pod NAMESPACE/NAME; without a namespace, that of the namespace default."""
-    pods = {"/".join(each.ref[1:]): each for each in cluster if each.kind.name == "Pod"}
+    """Return the objects in a file or folder, or the cluster's pod [NAMESPACE/]NAME, by default in the namespace default."""
+    pods = {"/".join(pod.ref[1:]): pod for pod in cluster if pod.kind.name == "Pod"}
     given = wanted.removeprefix("pod/")  # as `kubectl get -o name` prints it
     name = given if "/" in given else f"default/{given}"
     if wanted == "-" or os.path.isfile(wanted) or (name not in pods and os.path.isdir(wanted)):
         found = replace(decoder, is_strict=True).decoded(read_manifests([wanted], limits))
-        if not any(template_of(each.value) for each in found):
-            kinds = listed(dict.fromkeys(each.kind.name for each in found)) or "none"
+        if not any(template_of(entry.value) for entry in found):
+            kinds = listed(dict.fromkeys(entry.kind.name for entry in found)) or "none"
             raise InvalidInput(wanted, None, f"expected a Pod, or an object with the template of one, got {kinds}")
         return found
     if name not in pods:
-        elsewhere = [each for each in pods if each.endswith(f"/{given}")]
+        elsewhere = [other for other in pods if other.endswith(f"/{given}")]
         hint = f", did you mean {' or '.join(elsewhere[:3])}?" if elsewhere else similar(name, pods)
         raise InvalidInput("--pod", None, f"expected a file or a pod of the cluster, got {given}{hint}")
     return [pods[name]._replace(is_saved=True)]
 
 
 def _is_admitted_pod(found: Found, cluster: Iterable[Found]) -> bool:
-    """Admission gives every pod a priority. One that only has a uid still needs its class and its defaults."""
-    is_known = "priority" in found.value["spec"] or any(each.ref == found.ref for each in cluster)
+    """Whether an object is a pod that has passed admission, which gives every pod a priority. A UID alone is no proof."""
+    is_known = "priority" in found.value["spec"] or any(other.ref == found.ref for other in cluster)
     return found.kind.name == "Pod" and found.is_saved and is_known
 
 
 def _placed_anew(found: Found, cluster: Iterable[Found], decide: Callable[[PodInfo, Snapshot], Decision]) -> Installed:
     """Decide about a pod of the cluster as if it had no node yet."""
-    spec = {name: each for name, each in found.value["spec"].items() if name != "nodeName"}
+    spec = {name: content for name, content in found.value["spec"].items() if name != "nodeName"}
     pod = found.value | {"spec": spec, "status": {} if "nodeName" in found.value["spec"] else found.value.get("status", {})}
-    others = {each.ref: each for each in cluster if each.ref != found.ref}
+    others = {other.ref: other for other in cluster if other.ref != found.ref}
     return Installed({"": Attempt(found.ref, decide(PodInfo(pod), snapshot_of(others.values())))})
 
 
 def _decide(wanted: str, profiles: Sequence[Profile], pod: PodInfo, snapshot: Snapshot) -> Decision:
-    profile = next((each for each in profiles if each.scheduler_name == pod.scheduler_name), None)
+    profile = next((candidate for candidate in profiles if candidate.scheduler_name == pod.scheduler_name), None)
     if profile is None:
-        names = " or ".join(each.scheduler_name for each in profiles)
+        names = " or ".join(candidate.scheduler_name for candidate in profiles)
         raise InvalidInput(wanted, None, f"spec.schedulerName: expected {names}, got {pod.scheduler_name}")
     for plugin in profile.pre_enqueue:
         if status := plugin.pre_enqueue(pod):
@@ -170,13 +177,14 @@ def _decide(wanted: str, profiles: Sequence[Profile], pod: PodInfo, snapshot: Sn
 
 
 def _judged(installed: Installed, workloads: Sequence[Found]) -> tuple[Verdict, list[str], Attempt | None]:
-    """The verdict, its message and notes, and the decision that shows it: the first pod that fits nowhere, or the first pod."""
+    """Return the verdict, its message and notes, and the decision to explain: the first unschedulable pod, or the first pod."""
     attempts = [*installed.attempts.values()]
-    for each in workloads:
-        if each.ref in installed.rejections and not any(ref == each.ref for ref, _ in (*attempts, *installed.kept)):
-            raise invalid(each, f"the API server rejects what it creates: {installed.rejections[each.ref]}")
-    counts = [text for each in workloads for text in _counted(each, installed, is_named=len(workloads) > 1)]
-    pending = sorted((each for each in attempts if not each.decision.node), key=lambda each: _awaits_volume(each.decision))
+    for workload in workloads:
+        if workload.ref in installed.rejections and not any(ref == workload.ref for ref, _ in (*attempts, *installed.kept)):
+            raise invalid(workload, f"the API server rejects what it creates: {installed.rejections[workload.ref]}")
+    counts = [text for workload in workloads for text in _counted(workload, installed, is_named=len(workloads) > 1)]
+    pending = [attempt for attempt in attempts if not attempt.decision.node]
+    pending.sort(key=lambda attempt: _awaits_volume(attempt.decision))
     if pending and not _awaits_volume(pending[0].decision):
         return Verdict.VIOLATED, [_message(pending[0]), *counts], pending[0]
     if installed.rejections:
@@ -186,18 +194,20 @@ def _judged(installed: Installed, workloads: Sequence[Found]) -> tuple[Verdict, 
         note = "the provisioner chooses the zone of a new volume before the pod is scheduled"
         return Verdict.UNKNOWN, [_message(pending[0]), *counts, note], pending[0]
     if not attempts:
-        return Verdict.HOLDS, [f"{listed(str(each.ref) for each in workloads)}: no new pod is created"], None
+        return Verdict.HOLDS, [f"{listed(str(workload.ref) for workload in workloads)}: no new pod is created"], None
     return Verdict.HOLDS, [_message(attempts[0]), *counts], attempts[0]
 
 
 def _counted(workload: Found, installed: Installed, *, is_named: bool) -> Iterator[str]:
-    decisions = [each.decision for each in installed.attempts.values() if each.workload == workload.ref]
-    versions = {tuple(map(each.state.pod.labels.get, VERSION_LABELS)) for each in decisions}
+    """Yield how many of a workload's new replicas were placed, unless it is the only workload and has at most one."""
+    decisions = [attempt.decision for attempt in installed.attempts.values() if attempt.workload == workload.ref]
+    versions = {tuple(map(decision.state.pod.labels.get, VERSION_LABELS)) for decision in decisions}
     kept = sum(ref == workload.ref and tuple(map(pod.labels.get, VERSION_LABELS)) in versions for ref, pod in installed.kept)
     wanted = max(len(decisions), workload.value["spec"].get("replicas", 0) - kept) if decisions else 0
     if wanted > 1 or is_named:
-        placed = sum(bool(each.node) for each in decisions)
-        yield f"{f'{workload.ref}: ' * is_named}{placed} of {wanted} new replicas were placed"
+        placed = sum(1 for decision in decisions if decision.node)
+        prefix = f"{workload.ref}: " if is_named else ""
+        yield f"{prefix}{placed} of {wanted} new replicas were placed"
 
 
 def _awaits_volume(decision: Decision) -> bool:
@@ -205,14 +215,14 @@ def _awaits_volume(decision: Decision) -> bool:
     pod = decision.state.pod
     snapshot = decision.state.snapshot
     claims = [claim(snapshot, pod.namespace, name) for name in all_claim_names(pod)]
-    classes = [storage_class(snapshot, each) for each in claims if each and not is_bound(each)]
+    classes = [storage_class(snapshot, found) for found in claims if found and not is_bound(found)]
     return UNBOUND in decision.message and all(
-        each and each.object.get("provisioner", "") not in NO_PROVISIONER for each in classes
+        class_ and class_.object.get("provisioner", "") not in NO_PROVISIONER for class_ in classes
     )
 
 
 def _name(attempt: Attempt) -> str:
-    """A pod with a random name is called as its workload."""
+    """Return a pod's name for the result. A pod with a generated name is named after its workload."""
     pod = attempt.decision.state.pod
     return f"{pod.namespace}/{pod.name if attempt.workload.kind in ('Pod', 'StatefulSet') else attempt.workload.name}"
 
@@ -220,24 +230,26 @@ def _name(attempt: Attempt) -> str:
 def _message(attempt: Attempt) -> str:
     decision = attempt.decision
     text = decision.message
-    made = decision.post_filter and decision.post_filter.chosen
+    preemption = decision.post_filter and decision.post_filter.chosen
     if decision.node:
         named = decision.best[:NAMED_MAX]
         others = len(decision.best) - NAMED_MAX
         text = f"{_name(attempt)} goes to {' or '.join(named)}{f' or one of {others} others' if others > 0 else ''}"
-    elif made:
-        text += f" Evicting {', '.join(['/'.join(each.key) for each in made.victims])} frees capacity on {made.node}."
+    elif preemption:
+        text += (
+            f" Evicting {', '.join(['/'.join(victim.key) for victim in preemption.victims])} frees capacity on {preemption.node}."
+        )
     return text
 
 
 def _omissions(installed: Installed, objects: Sequence[Found], decoder: Decoder) -> Iterator[str]:
-    """What the decisions may depend on and the files lack, and what they have that was not considered."""
-    specs = json.dumps([each.decision.state.pod.spec for each in installed.attempts.values()])
-    needed = ["pods", *[each for field, resources in NEEDED.items() if f'"{field}"' in specs for each in resources]]
-    present = {each.kind.plural for each in objects}
-    if missing := [each for each in needed if each not in present]:
+    """Yield what the files lack although the decisions may depend on it, and what they contain that was ignored."""
+    specs = json.dumps([attempt.decision.state.pod.spec for attempt in installed.attempts.values()])
+    needed = ["pods", *[resource for field, resources in NEEDED.items() if f'"{field}"' in specs for resource in resources]]
+    present = {found.kind.plural for found in objects}
+    if missing := [resource for resource in needed if resource not in present]:
         yield f"the files have no {', '.join(missing)}"
-    namespaces = sorted({each.ref.namespace for each in objects if each.kind.name == "Pod" and each.is_saved})
+    namespaces = sorted({found.ref.namespace for found in objects if found.kind.name == "Pod" and found.is_saved})
     if "namespaces" not in present and "kube-system" in namespaces and len(namespaces) <= 2:  # `cluster-info dump` without -A
         yield f"the files have no pods outside of {listed(namespaces)}"
     if ignored := decoder.ignored + Counter({"hook of Helm": len(decoder.hooks)}):
@@ -249,8 +261,8 @@ def _explain_decision(attempt: Attempt) -> PlacementDetails:
     """Return the fields of a result that explain the decision about one pod."""
     decision = attempt.decision
     scores = {
-        node.name: {plugin: each[place] for plugin, each in decision.scores.items()} | {"total": decision.totals[place]}
-        for place, node in enumerate(decision.feasible)
+        node.name: {plugin: by_node[index] for plugin, by_node in decision.scores.items()} | {"total": decision.totals[index]}
+        for index, node in enumerate(decision.feasible)
         if decision.scores
     }
     return PlacementDetails(
@@ -268,12 +280,12 @@ def _refusal(status: Status) -> NodeRejection:
 
 
 def _preemption(decision: Decision) -> Preemption | None:
-    """The chosen node, and all on which evicting pods helps; None if the pod fits or nothing helps."""
+    """Return the chosen node and all nodes on which evictions would help, or None if the pod fits or nothing helps."""
     result = decision.post_filter
     if result is None or result.chosen is None:
         return None
     candidates = [
-        PreemptionCandidate(each.node, ["/".join(victim.key) for victim in each.victims], each.violations)
-        for each in result.candidates
+        PreemptionCandidate(candidate.node, ["/".join(victim.key) for victim in candidate.victims], candidate.violations)
+        for candidate in result.candidates
     ]
     return Preemption(result.chosen.node, [*result.best], candidates)

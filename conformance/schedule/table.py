@@ -1,4 +1,8 @@
-"""Shows a placement to people: a row for each node, the best first."""
+"""Formats the result of `kubeproof schedule` as a text table, with a row for each node.
+
+Nodes that fit come first, from the best to the worst, with a column for each scoring plugin. Then follow the nodes on which a
+preemption would help, and then the others with the filter that rejected them. Many nodes with the same reason share a row.
+"""
 
 from __future__ import annotations
 
@@ -16,17 +20,17 @@ WORD = re.compile(r"[A-Z]?[a-z]+")
 
 
 def table(details: PlacementDetails) -> list[str]:
-    """The lines of the table. Plugins that give 0 to all nodes have no column."""
+    """Return the lines of the table. Plugins that give 0 to all nodes get no column."""
     scores = details.scores
     if scores is UNSET:  # No pod has reached the scheduler.
         return []
-    names = dict.fromkeys(name for each in scores.values() for name, score in each.items() if score)
+    names = dict.fromkeys(name for of_node in scores.values() for name, score in of_node.items() if score)
     columns = sorted(names, key=lambda name: name != "total")
     heads = [WORD.findall(name) for name in ("node", *columns, "verdict")]
     height = max(map(len, heads))
-    rows = [
-        [words[line - height + len(words)] if line >= height - len(words) else "" for words in heads] for line in range(height)
-    ]
+    # To keep the columns narrow, a plugin's name gets a line for each word, aligned at the bottom.
+    padded = [[""] * (height - len(words)) + words for words in heads]
+    rows = [list(line) for line in zip(*padded, strict=True)]
     for node, verdict in _verdicts(details):
         rows.append([node, *[str(scores[node].get(name, 0)) if node in scores else "" for name in columns], verdict])
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
@@ -34,18 +38,20 @@ def table(details: PlacementDetails) -> list[str]:
 
 
 def _aligned(row: Sequence[str], widths: Sequence[int]) -> str:
-    """The scores are aligned to the right."""
+    """Join the cells of a row, with the scores aligned to the right."""
     scores = [cell.rjust(width) for cell, width in zip(row[1:-1], widths[1:-1], strict=True)]
     return "  ".join([row[0].ljust(widths[0]), *scores, row[-1]]).rstrip()
 
 
 def _verdicts(details: PlacementDetails) -> Iterator[tuple[str, str]]:
-    """Each node and what is decided about it: those that fit, then those on which evictions help, then the others."""
+    """Yield each node with its verdict: those that fit, then those on which evictions help, then the others."""
     scores = details.scores or {}
     for node in sorted(scores, key=lambda name: -scores[name]["total"]) or filter(None, [details.node]):
         yield node, "best" if node in (details.best or ()) else "fits"
-    candidates = {each.node: each.victims for each in details.preemption.candidates} if details.preemption else {}
-    reasons = {node: f"{each.by or 'other nodes'}: {', '.join(each.reasons)}" for node, each in (details.refused or {}).items()}
+    candidates = {option.node: option.victims for option in details.preemption.candidates} if details.preemption else {}
+    reasons = {
+        node: f"{status.by or 'other nodes'}: {', '.join(status.reasons)}" for node, status in (details.refused or {}).items()
+    }
     for node, victims in candidates.items():
         yield node, f"{reasons[node]}; fits without {', '.join(victims)}"
     others = sorted([node for node in reasons if node not in candidates], key=reasons.__getitem__)

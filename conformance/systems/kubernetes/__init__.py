@@ -1,1 +1,11 @@
-"""Kubernetes: its model, refinement mappings and simulation, and the checkers of its logs and recorded responses."""
+"""Everything that checks the Kubernetes control plane: API server, controllers, scheduler and kubelets.
+
+The foundations are `objects/` (writes and their history), `rules/` (Kubernetes' guarantees, as checks of each write), `host/`
+(the reference cluster in one process), `inputs/` (manifests and dumps) and `invariants` (users' CEL expressions). The checkers
+build on them:
+
+- `model/` explores small clusters and failovers exhaustively, and `refinement/` maps them to the specifications.
+- `simulation/` runs larger clusters with random faults, and `scripted/` runs fixed scripts.
+- `logs/` checks the logs of a real cluster, and `answers/` compares recorded responses with the reference.
+- `manifests/` checks what rollouts, drains and failures can do to a user's workloads.
+"""

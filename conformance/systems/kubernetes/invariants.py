@@ -1,4 +1,11 @@
-"""Users' invariants: expressions in CEL over `objects("pods")` and other kinds, which hold `always` or `eventually`."""
+"""Parses, type-checks and evaluates the invariants that users write in CEL, such as `objects("pods").size() <= 3`.
+
+An invariant must be true `always`, or `eventually`, which means in every converged state. It comes from a configuration file or
+from `--always` and `--eventually`, and runs on the CEL evaluator of the reference API server.
+
+`objects(KIND)` is not a real function: each call is replaced by a variable when the expression is parsed. So a checker knows in
+advance which kinds it must supply, and a misspelt kind or field is an error instead of a vacuous pass.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +38,7 @@ LineOf = Callable[..., int | None]
 
 @dataclass(frozen=True, slots=True)
 class Invariant:
-    """An expression that must be true in every state or, if it `is_eventual`, in every state at rest."""
+    """An expression that must be true in every state or, with `is_eventual`, in every converged state."""
 
     name: str
     expression: str
@@ -55,7 +62,10 @@ class Invariant:
         return tree.kind == "loop" and reads == tree.parts[:1] and tree.parts[1].value is True
 
     def reads_only(self, kept: Mapping[str, Any]) -> bool:
-        """Whether it certainly reads no other fields than these. Each has its own kept fields, [those of its items], or None."""
+        """Whether the expression certainly reads no fields other than those in `kept`.
+
+        `kept` maps each field to its own kept fields, to a list with those of its items, or to None if all of it is kept.
+        """
         shapes = {_variable(name): types.list_of(_shape_of_kept(kept)) for name in self.names}
         tree = _tree(self.expression)[0]
         if any((node.kind, node.name) == ("call", "dyn") for node in tree.walk()):
@@ -95,13 +105,14 @@ class Invariant:
         try:
             value = program.evaluate(variables, Budget())
         except EvaluationError as error:
-            raise self.invalid(f"the expression fails: {error}{OPTIONAL_FIELD * ('no such key' in str(error))}") from None
+            hint = OPTIONAL_FIELD if "no such key" in str(error) else ""
+            raise self.invalid(f"the expression fails: {error}{hint}") from None
         if not isinstance(value, bool):
             raise self.invalid(f"expected true or false, got a value of type {type_of(value)}")
         return value
 
     def invalid(self, problem: str) -> InvalidInput:
-        """An error that names the place of the expression."""
+        """Return an error that points to where the expression is written."""
         return InvalidInput(self.file, self.line, f"{self.field or self.name}: {shortened(problem)}")
 
 
@@ -160,7 +171,7 @@ def _with_expression(invariant: Invariant, given: Any, line_of: LineOf) -> Invar
 
 @lru_cache(256)
 def _compiled(expression: str) -> tuple[Program, tuple[str, ...]]:
-    """The program, for objects of any shape, and the kinds that it names. Raises CompileError."""
+    """Compile an expression for untyped objects. Return the program and the kinds that it names. Raises CompileError."""
     tree, names = _tree(expression)
     return checked(LIBRARIES, tree, {_variable(name): types.list_of(types.DYN) for name in names}), names
 
@@ -173,7 +184,9 @@ def _tree(expression: str) -> tuple[Node, tuple[str, ...]]:
         if (node.kind, node.name) == ("call", FUNCTION):
             if len(node.parts) != 1 or not isinstance(name := node.parts[0].value, str):
                 raise CompileError(f'{FUNCTION}(): expected one kind in quotes, such as {FUNCTION}("pods")')
-            node.kind, node.name, node.parts = "variable", _variable(name), []
+            node.kind = "variable"
+            node.name = _variable(name)
+            node.parts = []
             names[name] = True
     return tree, tuple(names)
 
@@ -190,7 +203,7 @@ def _variable(name: str) -> str:
 
 
 def _names(kind: Kind) -> Iterator[str]:
-    """The names by which kubectl knows a kind."""
+    """Yield the names by which kubectl knows a kind."""
     for name in (kind.plural, kind.singular, *kind.short_names):
         yield from (name, f"{name}.{kind.group}", f"{name}.{kind.version}.{kind.group}")
 
@@ -199,7 +212,7 @@ def _unknown_field(expression: str, kinds: Mapping[str, Kind]) -> str | None:
     """Find a field that its built-in kind lacks. Under has(), a misspelt one would be absent for ever, and nothing would fail."""
     shapes = {name: _shape(schema.type_of(kind.api_version, kind.name)) for name, kind in kinds.items()}
     try:
-        checked(LIBRARIES, _tree(expression)[0], {_variable(name): types.list_of(each) for name, each in shapes.items()})
+        checked(LIBRARIES, _tree(expression)[0], {_variable(name): types.list_of(shape) for name, shape in shapes.items()})
     except CompileError as error:
         # Any other error comes from treating an object as a map, which works when the expression runs.
         return str(error) if str(error).startswith("undefined field") else None
@@ -211,12 +224,15 @@ def _shape_of_kept(kept: Any, name: str = "object") -> types.Type:
         return types.DYN
     if isinstance(kept, list):
         return types.list_of(_shape_of_kept(kept[0], name))
-    return types.object_of(name, {field: _shape_of_kept(each, f"{name}.{field}") for field, each in kept.items()})
+    return types.object_of(name, {field: _shape_of_kept(inner, f"{name}.{field}") for field, inner in kept.items()})
 
 
 @cache
 def _shape(type_: schema.Type | None) -> types.Type:
-    """The fields of a type at any depth; their values may be anything. The schemas in definitions contain themselves."""
+    """Convert a schema to a CEL type that has its fields at any depth, with untyped leaves.
+
+    JSONSchemaProps is left untyped, because it is recursive.
+    """
     if type_ is None or type_.is_open or type_.name.endswith("JSONSchemaProps"):
         return types.DYN
     if type_.element is not None:

@@ -1,6 +1,10 @@
-"""Makes manifests of charts and kustomizations, with the helm and kustomize of the PATH.
+"""Renders Helm charts and kustomizations into manifests, by running the `helm` and `kustomize` on the PATH.
 
-The input may be a stranger's pull request. So neither program gets plugins, a post-renderer, a cluster or a reason to download.
+This lets `kubeproof manifests` take a repository as it is. The output comes with a function that traces each object back to its
+source file (`locating`), and a failure becomes a one-line error with advice.
+
+The input may be a stranger's pull request. So neither program gets plugins, a post-renderer, access to a cluster, or a reason
+to download anything.
 """
 
 from __future__ import annotations
@@ -27,7 +31,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.locating import Written, lo
 
 POLL_S = 0.2
 ERROR_MAX = 400
-"""A message has so many characters of what a command has complained about."""
+"""A message quotes at most this many characters of a command's error output."""
 ISOLATED = {"HELM_NO_PLUGINS": "1", "KUBECONFIG": os.devnull, "GIT_ALLOW_PROTOCOL": "none"}
 WITHHELD = {
     "must specify --enable-helm": ("it has helmCharts, which kustomize would download", "--enable-helm"),
@@ -52,13 +56,13 @@ def render_chart(chart: Chart, limits: Limits, further: Mapping[str, Any] | None
     if not shutil.which("helm"):
         raise InvalidInput(file, None, "cannot be rendered: install helm on the PATH, or give the output of `helm template`")
     arguments = ["helm", "template", _as_argument(chart.folder)]
-    for each in chart.values:
-        arguments += ["--values", _as_argument(each)]
+    for values_file in chart.values:
+        arguments += ["--values", _as_argument(values_file)]
     if further:
         arguments += ["--values", "-"]
     if namespace:
         arguments.append(f"--namespace={namespace}")
-    if any(REMOTE_SCHEMA.search(each) for each in _read_schemas(folder)):  # Helm would download what a schema refers to.
+    if any(REMOTE_SCHEMA.search(schema) for schema in _read_schemas(folder)):  # Helm would download what a schema refers to.
         arguments.append("--skip-schema-validation")
     try:
         text = _run(arguments, limits, ISOLATED, json.dumps(further).encode() if further else b"")
@@ -128,9 +132,9 @@ def _run(arguments: Sequence[str], limits: Limits, variables: Mapping[str, str],
     except OSError as error:
         raise InvalidInput(arguments[0], None, f"cannot run the command: {error.strerror}") from None
     if process.returncode:
-        said = " ".join(errors.decode(errors="replace").split())
-        said = said[max(0, said.find("Error: ")) :]  # Warnings come first.
-        raise InvalidInput(arguments[0], None, f"the command exits with {process.returncode}: {said}")
+        message = " ".join(errors.decode(errors="replace").split())
+        message = message[max(0, message.find("Error: ")) :]  # Warnings come first.
+        raise InvalidInput(arguments[0], None, f"the command exits with {process.returncode}: {message}")
     return output
 
 
@@ -143,7 +147,7 @@ def _communicate(process: subprocess.Popen[bytes], given: bytes | None, limits: 
 
 
 def _as_argument(path: str) -> str:
-    """Without a leading dot, a path could be taken for a chart of a repository, a URL or an option."""
+    """Prefix a relative path with "./". Otherwise it could be taken for a chart in a repository, a URL or an option."""
     return path if os.path.isabs(path) or path == "." else f"./{Path(path).as_posix()}"
 
 

@@ -1,4 +1,9 @@
-"""How many replicas a workload has once it is applied. Charts with an autoscaler leave the number out."""
+"""Works out how many replicas a workload really has once its manifest is applied.
+
+Charts with a HorizontalPodAutoscaler usually omit `replicas`, and the API server's default of 1 would be misleading. So a
+workload without the field keeps the number that the cluster has, and every number is clamped to its autoscaler's limits.
+`kubeproof manifests` and `kubeproof schedule` both start from these numbers.
+"""
 
 from __future__ import annotations
 
@@ -11,29 +16,29 @@ from kubeproof.impl.apiserver.strategy import Object
 
 
 def autoscalers(objects: Iterable[Found]) -> dict[Ref, Object]:
-    """The specification of the autoscaler of each workload that has one."""
+    """Return the spec of the autoscaler of each workload that has one."""
     return {
-        Ref(target.get("kind", ""), each.ref.namespace, target.get("name", "")): each.value["spec"]
-        for each in objects
-        if (target := each.value.get("spec", {}).get("scaleTargetRef"))
+        Ref(target.get("kind", ""), found.ref.namespace, target.get("name", "")): found.value["spec"]
+        for found in objects
+        if (target := found.value.get("spec", {}).get("scaleTargetRef"))
     }
 
 
 def scaled(objects: Sequence[Found], present: Mapping[Ref, int]) -> Iterator[Found]:
-    """The objects with their replicas. A manifest without the field keeps what is `present` in the cluster."""
+    """Yield the objects with their effective replicas. A manifest without the field keeps what is `present` in the cluster."""
     limits = autoscalers(objects)
-    for each in objects:
-        spec = each.value.get("spec", {})
-        if each.is_saved or each.origin is None or spec.get("replicas", 0) <= 0:  # An autoscaler leaves 0 replicas alone.
-            yield each
+    for found in objects:
+        spec = found.value.get("spec", {})
+        if found.is_saved or found.origin is None or spec.get("replicas", 0) <= 0:  # An autoscaler leaves 0 replicas alone.
+            yield found
             continue
-        is_written = (json.loads(each.origin.text).get("spec") or {}).get("replicas") is not None
-        replicas = spec["replicas"] if is_written else present.get(each.ref, spec["replicas"])
-        if limit := limits.get(each.ref):
+        is_written = (json.loads(found.origin.text).get("spec") or {}).get("replicas") is not None
+        replicas = spec["replicas"] if is_written else present.get(found.ref, spec["replicas"])
+        if limit := limits.get(found.ref):
             replicas = max(min(replicas, limit.get("maxReplicas", 0)), limit.get("minReplicas", 1))
-        yield each._replace(value=each.value | {"spec": spec | {"replicas": replicas}})
+        yield found._replace(value=found.value | {"spec": spec | {"replicas": replicas}})
 
 
 def replicas_of(objects: Iterable[Found]) -> dict[Ref, int]:
-    """The replicas of the workloads that have some."""
-    return {each.ref: each.value["spec"]["replicas"] for each in objects if "replicas" in each.value.get("spec", {})}
+    """Return the replicas of each object that has this field."""
+    return {found.ref: found.value["spec"]["replicas"] for found in objects if "replicas" in found.value.get("spec", {})}

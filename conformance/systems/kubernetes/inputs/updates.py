@@ -1,4 +1,10 @@
-"""Whether the API server lets a new manifest replace a deployed object."""
+"""Checks that a new manifest can be applied over the deployed object, for `kubeproof manifests --from`.
+
+A manifest that is valid by itself can still fail at release time, because it changes an immutable field such as a selector or a
+StatefulSet's claim templates. `require_update` stores the deployed object in a fresh reference API server, and sends the merged
+update (`merging`) as a dry run. If that is rejected, the error names the fields that differ, and says how to replace the object
+safely.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +27,7 @@ RECREATED = {
     "argocd.argoproj.io/sync-options": "force=true",
     "kustomize.toolkit.fluxcd.io/force": "enabled",
 }
-"""Annotations, each with a part of its value, for which an object is deleted and created instead of updated."""
+"""The annotations that make a tool recreate an object instead of updating it, each with a substring of the value."""
 NOT_REPLACED = "cannot replace the deployed version: "
 FIELDS_SHOWN = 5
 REPLACEMENTS = {
@@ -37,9 +43,9 @@ def require_update(deployed: Found, new: Found, classes: Iterable[Found]) -> Non
     if _is_recreated(deployed, new):
         return
     server = admission.new_server()
-    for each in classes:
-        if each.ref != new.ref:
-            admission.store(server, _allow_expansion(each) if each.origin is None else each)
+    for class_ in classes:
+        if class_.ref != new.ref:
+            admission.store(server, _allow_expansion(class_) if class_.origin is None else class_)
     path = admission.resource_of(new.kind).path(new.ref.namespace, new.ref.name)
     live = _deploy(server, deployed, path)
     if live is None:
@@ -78,14 +84,14 @@ def _try_update(server: Alone, path: str, value: Object) -> Response:
 
 def _can_be_created(server: Alone, new: Found, value: Object) -> bool:
     """Whether deleting the deployed object would help. The server validates an object before it finds its name taken."""
-    metadata = {name: each for name, each in value["metadata"].items() if name in ("name", "namespace")}
+    metadata = {name: content for name, content in value["metadata"].items() if name in ("name", "namespace")}
     fresh = admission.without_addresses(new.value) | {"metadata": metadata}
     return admission.create(server, new.kind, fresh, is_dry=True).code in (201, 409)
 
 
 def _find_rejected(server: Alone, path: str, live: Object, value: Object, response: Response) -> Iterator[str]:
     """Yield the changed fields that a response objects to. If it only names `spec`, each part of that is tried alone."""
-    causes = [each.get("field", "") for each in (response.body.get("details") or {}).get("causes", ())]
+    causes = [cause.get("field", "") for cause in (response.body.get("details") or {}).get("causes", ())]
     if "spec" in causes:
         causes.remove("spec")
         before = live["spec"]
@@ -112,13 +118,13 @@ def _list_differences(old: Any, new: Any, field: str) -> Iterator[str]:
 
 
 def _is_recreated(deployed: Found, new: Found) -> bool:
-    """A Job that is deleted when it has finished is not there to be updated."""
+    """Whether the object is created anew rather than updated. That includes a Job that its TTL has deleted by then."""
     expires = "ttlSecondsAfterFinished" in deployed.value.get("spec", {}) and not deployed.is_saved
     return expires or "generateName" in new.value["metadata"] or has_annotation(new.value, RECREATED)
 
 
 def _allow_expansion(assumed: Found) -> Found:
-    """Nothing is known of an assumed class, so it is no reason to reject a claim that grows."""
+    """Let a made-up StorageClass expand volumes. Nothing is known of it, so it is no reason to reject a claim that grows."""
     if assumed.kind.name != "StorageClass":
         return assumed
     return assumed._replace(value=assumed.value | {"allowVolumeExpansion": True})
@@ -131,7 +137,7 @@ def _deploy(server: Alone, deployed: Found, path: str) -> Object | None:
         admission.store(server, deployed)
     else:
         value = admission.without_addresses(deployed.value)
-        metadata = {name: each for name, each in value["metadata"].items() if name in ("name", "namespace", "annotations")}
+        metadata = {name: content for name, content in value["metadata"].items() if name in ("name", "namespace", "annotations")}
         admission.create(server, deployed.kind, value | {"metadata": metadata})
         if deployed.kind.name == "PersistentVolumeClaim":
             status = {"phase": "Bound", "capacity": value["spec"].get("resources", {}).get("requests")}

@@ -1,4 +1,9 @@
-"""The values of a chart: which keys it has, and how a user's `helm template` gets further ones."""
+"""Discovers the keys that a Helm chart's values can have, and passes extra values to a `helm template` command.
+
+`kubeproof manifests` needs both to suggest a fix as chart values (`manifests/incidents/values.py`). Keys come from
+`values.yaml`, from `.Values.a.b` in the templates, and from subcharts, whether packed or not. This is best effort: what cannot
+be read just yields no keys.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +27,7 @@ Files = Mapping[str, bytes]
 MENTION = re.compile(rb"\.Values((?:\.\w+)+)")
 SUFFIXES = (".yaml", ".yml", ".tpl", ".tgz")
 DEPTH_MAX = 6
-"""Of keys, and of charts in charts."""
+"""The greatest depth of keys, and of nested charts."""
 BYTES_MAX = 5_000_000
 
 
@@ -31,8 +36,8 @@ def read_keys(chart: Path) -> dict[Key, Any]:
     try:
         if chart.is_file():
             return dict(_list_keys(_unpack(chart.read_bytes()), ()))
-        paths = [each for each in chart.rglob("*") if each.suffix in SUFFIXES and each.is_file()]
-        return dict(_list_keys({each.relative_to(chart).as_posix(): each.read_bytes() for each in sorted(paths)}, ()))
+        paths = [path for path in chart.rglob("*") if path.suffix in SUFFIXES and path.is_file()]
+        return dict(_list_keys({path.relative_to(chart).as_posix(): path.read_bytes() for path in sorted(paths)}, ()))
     except OSError:
         return {}
 
@@ -42,10 +47,11 @@ def find_chart(command: str) -> Path | None:
     program, *arguments = shlex.split(command)
     if Path(program).stem != "helm" or "template" not in arguments:
         return None
-    paths = [Path(each) for each in arguments if not each.startswith("-") and "=" not in each]
-    return next(
-        (each for each in reversed(paths) if (each / CHART).is_file() or (each.suffix == ".tgz" and each.is_file())), None
-    )
+    paths = [Path(argument) for argument in arguments if not argument.startswith("-") and "=" not in argument]
+    for path in reversed(paths):
+        if (path / CHART).is_file() or (path.suffix == ".tgz" and path.is_file()):
+            return path
+    return None
 
 
 @contextmanager
@@ -58,16 +64,18 @@ def add_values(command: str, values: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _list_keys(files: Files, prefix: Key) -> Iterator[tuple[Key, Any]]:
-    """Yield a key again where a later default overrides an earlier one."""
+    """Yield a chart's keys with their defaults. A key may come several times, and then the last default wins."""
     dependencies = _parse(files.get(CHART, b"")).get("dependencies")
-    for inner in _list_subcharts(files) if len(prefix) < DEPTH_MAX else ():
-        name = _parse(inner.get(CHART, b"")).get("name")
-        own = [each for each in dependencies or () if isinstance(each, dict) and each.get("name") == name]
-        for alias in [each.get("alias", name) for each in own] or [name]:
-            yield from _list_keys(inner, (*prefix, str(alias)))
+    if len(prefix) < DEPTH_MAX:
+        for subchart in _list_subcharts(files):
+            name = _parse(subchart.get(CHART, b"")).get("name")
+            entries = [entry for entry in dependencies or () if isinstance(entry, dict) and entry.get("name") == name]
+            aliases = [entry.get("alias", name) for entry in entries] or [name]
+            for alias in aliases:
+                yield from _list_keys(subchart, (*prefix, str(alias)))
     for path, text in files.items():
         if path.startswith("templates/"):
-            yield from [((*prefix, *each.decode().split(".")[1:]), None) for each in MENTION.findall(text)]
+            yield from [((*prefix, *mention.decode().split(".")[1:]), None) for mention in MENTION.findall(text)]
     yield from _flatten(_parse(files.get("values.yaml", b"")), prefix)
 
 

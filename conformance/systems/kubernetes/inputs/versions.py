@@ -1,4 +1,9 @@
-"""Finds the built-in kind of a manifest, also under an API version that Kubernetes has removed."""
+"""Resolves the `apiVersion` and `kind` of a manifest to a built-in kind of the reference API server.
+
+Old charts still use removed API versions, such as `policy/v1beta1`. Those that mean the same as their successors are converted,
+and the others are errors. A misspelt built-in kind is an error too, since it would otherwise pass for a custom resource and go
+unchecked. `decoding` calls this for every manifest.
+"""
 
 from __future__ import annotations
 
@@ -37,12 +42,12 @@ _BY_NAME = {kind.name: kind for kind in sorted(KINDS, key=lambda kind: kind.vers
 
 
 def group_of(manifest: Manifest) -> str:
-    """The API group of an object."""
+    """Return the API group of an object."""
     return str(manifest.value["apiVersion"]).rpartition("/")[0]
 
 
 def kind_of(manifest: Manifest, resources: Collection[str]) -> Kind | None:
-    """The kind of an object, if it is built in and one of these resources. Raises InvalidInput if it is misspelt."""
+    """Return an object's kind if it is built in and among these resources. Raises InvalidInput if it is misspelt."""
     version = manifest.value["apiVersion"]
     name = manifest.value["kind"]
     group = group_of(manifest)
@@ -50,8 +55,10 @@ def kind_of(manifest: Manifest, resources: Collection[str]) -> Kind | None:
     is_built_in = "." not in group or group.endswith(".k8s.io")
     meant = _BY_NAME.get(name)
     if meant and is_built_in and meant.plural in resources:
-        if kind := _BY_VERSION.get((str(version), name)) or (meant if (str(version), name) in SAME_MEANING else None):
+        if kind := _BY_VERSION.get((str(version), name)):
             return kind
+        if (str(version), name) in SAME_MEANING:
+            return meant
         raise manifest.invalid(f"apiVersion: expected {meant.api_version}, got {shown(version or None)}", "apiVersion")
     if not meant and name not in NOT_SERVED:
         siblings = [kind.name for kind in KINDS if kind.group == group]
@@ -70,12 +77,12 @@ def is_custom(manifest: Manifest) -> bool:
 
 
 def converted(manifest: Manifest, kind: Kind) -> Manifest:
-    """An object of a removed version, in that of its kind. Raises InvalidInput where the two differ."""
+    """Convert an object from a removed API version to that of its kind. Raises InvalidInput where their meanings differ."""
     version = manifest.value["apiVersion"]
     spec = manifest.value.get("spec")
     value = manifest.value | {"apiVersion": kind.api_version}
     if isinstance(spec, dict) and version == "autoscaling/v2beta1":  # Metrics had another form, and only the limits are read.
-        value["spec"] = {name: each for name, each in spec.items() if name != "metrics"}
+        value["spec"] = {name: content for name, content in spec.items() if name != "metrics"}
     if isinstance(spec, dict) and version == "policy/v1beta1" and spec.get("selector") == {}:
         problem = "spec.selector: expected labels: an empty selector selects no pod in policy/v1beta1, and all in policy/v1"
         raise manifest.invalid(problem, "spec", "selector")

@@ -1,7 +1,9 @@
-"""Converts YAML bodies to JSON, the only format that the API server reads.
+"""Converts YAML to JSON text the way Kubernetes does, for manifests and for the bodies of requests.
 
-Texts have the types that Go's YAML library gives them (go.yaml.in/yaml/v2, resolve.go): unlike PyYAML it reads 1e3 as a number
-and 12:30 as a text. Duplicate keys stay, and keys stay on their lines, for the server to report.
+The reference API server reads only JSON, and `yaml.safe_load` would not do for the conversion. Scalars must get the types that
+Go's YAML library gives them (go.yaml.in/yaml/v2, resolve.go): unlike PyYAML, it reads 1e3 as a number and 12:30 as a string.
+Duplicate keys must survive, and keys must stay on their lines, so that errors can report them. So this module writes the JSON
+directly from the events of PyYAML's parser.
 """
 
 from __future__ import annotations
@@ -44,12 +46,12 @@ def is_yaml(content_type: str) -> bool:
 
 
 def as_json(body: bytes) -> bytes:
-    """The body in JSON. Raises NotYaml."""
+    """Convert a body to JSON. Raises NotYaml."""
     return body if _is_json(body) else next(documents(body), "null").encode()
 
 
 def documents(text: bytes) -> Iterator[str]:
-    """Each document of a YAML file in JSON. Raises NotYaml."""
+    """Yield each document of a YAML file as JSON text. Raises NotYaml."""
     converter = _Converter(text)
     try:
         yield from converter.documents()
@@ -82,7 +84,7 @@ class _Converter:
         self._aliased = self.line = 0
 
     def documents(self) -> Iterator[str]:
-        """Each document that is not empty."""
+        """Yield each document as JSON text."""
         for event in self._events:
             if isinstance(event, yaml.NodeEvent):
                 self._anchors.clear()
@@ -118,7 +120,7 @@ class _Converter:
         return items
 
     def _pairs(self) -> list[str]:
-        """The fields of a mapping: its own, and those of others that are merged into it (<<)."""
+        """Return the fields of a mapping: its own, and those that are merged into it with `<<`."""
         own = []
         merged = []
         while not isinstance(event := next(self._events), yaml.MappingEndEvent):
@@ -133,16 +135,18 @@ class _Converter:
                 merged.append(value)
             else:
                 own.append((breaks + (key if key[0] == '"' else f'"{key}"'), value))
-        return [f"{key}:{value}" for key, value in own] + _merged(
-            merged, {json.loads(key) for key, _ in own} if merged else set()
-        )
+        pairs = [f"{key}:{value}" for key, value in own]
+        if merged:
+            pairs += _merged(merged, {json.loads(key) for key, _ in own})
+        return pairs
 
 
 def _merged(values: list[str], known: set[str]) -> list[str]:
-    """The fields of mappings, and of lists of them, that are not known. The first one counts."""
+    """Return the fields of merged mappings, or lists of them, except the `known` ones. The first of each name wins."""
     found: dict[str, Any] = {}
     for value in map(json.loads, values):
-        for source in value if isinstance(value, list) else [value]:
+        sources = value if isinstance(value, list) else [value]
+        for source in sources:
             if not isinstance(source, dict):
                 raise ValueError("map merge requires map or sequence of maps as the value")
             found = source | found
@@ -150,7 +154,7 @@ def _merged(values: list[str], known: set[str]) -> list[str]:
 
 
 def _scalar(event: yaml.ScalarEvent) -> Any:
-    """A text, or what it stands for if it has no quotes or a tag that says so."""
+    """Return the value of a scalar. It is a string if it is quoted, is tagged as one, or looks like no other type."""
     text: str = event.value
     if event.implicit[1] or event.tag in (_STRING, "!"):
         return text

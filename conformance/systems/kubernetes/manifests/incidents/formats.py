@@ -39,7 +39,7 @@ def _reproduce_violation(path: str, run: RunReader[Event], limits: Limits) -> tu
 
 
 def _judge(path: str, blocks: Iterator[bytes], limits: Limits) -> Judged:
-    """A Run that happens again violates its property. Any other is no record of a cluster, and so invalid."""
+    """Check a Run by replaying it. One that cannot be reproduced is no record of a real cluster, and so is invalid."""
     run = RunReader[Event](path, Event, blocks)
     try:
         found, events = _reproduce_violation(path, run, limits)
