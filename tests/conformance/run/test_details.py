@@ -35,6 +35,7 @@ from kubeproof.conformance.run.details.check import CheckDetails
 from kubeproof.conformance.run.details.evidence import Evidence
 from kubeproof.conformance.run.details.exploration import ExplorationDetails, RefinementCounts
 from kubeproof.conformance.run.details.kinds import KINDS, read_details
+from kubeproof.conformance.run.details.proof import ProofDetails
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.unfinished import UnfinishedResults
 from kubeproof.conformance.run.verdict import Details, Result, Verdict
@@ -185,3 +186,9 @@ def test_the_source_reads_details_by_attribute():
     files += ROOT.glob("conformance/report/*.html")
     by_key = re.compile(r"""\bdetails\[|\.details\.get\(|" (not )?in (\w+\.)?details\b[^.]""")
     assert [file for file in files if by_key.search(file.read_text())] == []
+
+
+def test_a_refuted_custom_property_is_explained_without_a_strength():
+    details = ProofDetails(spec="lock", sentence="One holder.", source="a paper", steps=2)
+    lines = prove.proof_lines(Result("lock.py alone", "proof", Verdict.VIOLATED, details=details), explain=True)
+    assert lines[-1].strip() == "source: a paper"
