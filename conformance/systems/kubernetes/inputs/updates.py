@@ -147,7 +147,7 @@ def _deploy(server: Alone, deployed: Found, path: str) -> Object | None:
 
 
 def _keep_address(merged: Object, deployed: Object, new: Object) -> Object:
-    """Return a Service that asks for an address only if that is known to differ from the deployed one."""
+    """Return a Service that requests an address only if that is known to differ from the deployed one."""
     before = deployed["spec"].get("clusterIP")
     after = new["spec"].get("clusterIP")
     value = admission.without_addresses(merged)

@@ -95,7 +95,7 @@ def explore(
     Raises InvalidInput, and LimitReached if the objects cannot even be admitted within the limits.
 
     `progress` is told how many tasks are done, and how many there are. With `only`, just the groups of these workloads are
-    explored. `effort` bounds each search; by default searches go on until the time limit, or for about a minute without one.
+    explored. `effort` bounds each search; by default searches run until the time limit, or for about a minute without one.
     """
     limits = limits or Limits()
     campaigns = [_Campaign(start, limits, reductions) for start in find_starts(problem, events, only)]

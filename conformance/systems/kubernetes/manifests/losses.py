@@ -81,7 +81,7 @@ def find_lost_claims(world: World, state: State, tied: set[int]) -> set[int]:
 
 
 def list_losses(scope: Scope, promises: Iterable[Promise]) -> Iterator[Loss]:
-    """Yield the losses of a group whose stages begin with these promises."""
+    """Yield the losses of a group whose stages start with these healthy Services and budgets."""
     domain = "zone" if "zone" in find_failures(scope.stages) else "node"
     for number in sorted({number for promise in promises for number, _ in promise.floors}):
         reason = f"allows fewer disruptions than the loss of one {domain} causes, wherever its pods are"

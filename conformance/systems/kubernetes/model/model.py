@@ -60,10 +60,11 @@ def model(
     without: str = "",
     release: Release = MIXED,
 ) -> Model:
-    """Build the model of a cluster, with faults beside its own.
+    """Build the model of a cluster, with faults in addition to its own.
 
-    `late` writes take time while everything else goes on. Controllers and schedulers crash, their watches break, and schedulers
-    get no answer, so many times. `fixes` names switches of impl/controllers/fixes.py, separated by commas.
+    `late` is the number of steps whose writes may be delayed while other components run. `crashes`, `breaks` and `lost_answers`
+    say how often controllers and schedulers may crash, their watches may break, and a scheduler may get no response.
+    `fixes` names switches of impl/controllers/fixes.py, separated by commas.
 
     `without` names a bug of the release whose absence the cluster's property needs. It is then not reported as holding.
     """

@@ -78,7 +78,7 @@ class Write(NamedTuple):
 
     @property
     def deletes(self) -> bool:
-        """Whether the deletion of the object begins."""
+        """Whether the deletion of the object starts."""
         return not is_deleted(self.old) and is_deleted(self.new)
 
     @property

@@ -37,7 +37,7 @@ WHERE = {
 
 
 class Claim(NamedTuple):
-    """A claim as the scheduler sees it before a pod has used it."""
+    """A claim as the scheduler reads it before a pod has used it."""
 
     object: Json
     reach: Reach

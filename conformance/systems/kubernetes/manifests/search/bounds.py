@@ -178,7 +178,7 @@ class Bounds:
 
     @cached_property
     def _missing_max(self) -> int:
-        """The most pods that are not ready at once, wherever they are.
+        """The most pods that are not ready at a time, wherever they are.
 
         Nothing but the event makes a pod unready. A controller deletes an available pod, and the API server evicts one, only
         while its current count stays within the limit.
@@ -330,7 +330,7 @@ class Bounds:
         """Return whether a constraint is met once the event has converged.
 
         Each binding keeps it, so it is met if no pod that counts is removed from a domain that remains. Otherwise all pods have
-        to be replaced: where their volumes are, or never more at once than the replicas (`_may_skew`). A rolling Deployment can
+        to be replaced: where their volumes are, or never more at a time than the replicas (`_may_skew`). A rolling Deployment can
         have more even without a surge, as its ReplicaSets act independently.
         """
         domains = self._find_domains(constraint, NO_NODES)

@@ -1,7 +1,7 @@
 """Queries the reference scheduler for the facts that the counting arguments of `bounds` start from.
 
 `create_generation` lets a workload's controller create all pods of one version, and finds the nodes that they can use.
-`Installation` answers whether the initial scheduling can stall, or can put too many pods on one node or in one zone. Because
+`Installation` decides whether the initial scheduling can stall, or can put too many pods on one node or in one zone. Because
 the pods are interchangeable, it only needs to search the numbers of pods per node.
 """
 

@@ -155,7 +155,7 @@ def _described(world: World, version: Version) -> str:
 
 
 def _correct_replicas(world: World, state: State, number: int) -> Move:
-    """An autoscaler brings replicas that are outside its limits to the nearest one, whatever its metrics say."""
+    """Return the move in which an autoscaler clamps the replicas to its limits, which it does whatever its metrics say."""
     workload = world.group.workloads[number]
     objects = state.workloads[number]
     assert workload.limits

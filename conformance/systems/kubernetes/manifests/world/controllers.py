@@ -58,7 +58,7 @@ class Creation(NamedTuple):
 
 
 class Deletion(NamedTuple):
-    """The deletion of a pod, by its index among those that the controller was shown."""
+    """The deletion of a pod, by its index among those that the controller was given."""
 
     pod: int
 

@@ -182,7 +182,7 @@ class Traits:
         return not capacity.has_rivals and not self.preempts and (capacity.is_ample or not may_preempt)
 
     def _has_plain_claims(self) -> bool:
-        """Whether each volume is provisioned where its only pod is, or can be used by all pods at once."""
+        """Whether each volume is provisioned where its only pod is, or can be used by all pods concurrently."""
         storage = self._inventory.storage
         shared = {storage.number(pod.namespace, name) for pod in self._pods for name in claim_names(pod)}
         for number in self._claims:

@@ -88,7 +88,7 @@ class Api(Alone):
         self.evict = cache(self._evict)
 
     def context(self, webhooks: Webhooks = Webhooks.SKIPPED) -> Context:
-        """Each request draws the same random numbers, so that its outcome does not depend on earlier ones."""
+        """Give each request the same random numbers, so that its outcome does not depend on earlier ones."""
         return Context(timestamp(NOW), Random(0), webhooks=webhooks)
 
     def after_write(self, events: Sequence[Event]) -> None:

@@ -382,7 +382,7 @@ def _less(left: Left, budget: str) -> Left:
 
 @cache
 def _anonymous(past: Past) -> Past:
-    """Forget the kinds of the former leaders, which matter only for the delays that they can begin."""
+    """Forget the kinds of the former leaders, which matter only for the delays that they can start."""
     return past._replace(former=("leader",))
 
 

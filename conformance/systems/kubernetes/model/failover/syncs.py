@@ -64,7 +64,7 @@ NO_RESPONSE = Served(504, Item.of({"kind": "Status", "message": "its outcome is 
 REMOVAL_SYNCS = 2
 """A kubelet may report the status of a terminating pod before it stops its containers and deletes it."""
 FIRST_NEW = 500
-"""The numbers of the pods that a step creates begin here, until the state is renamed."""
+"""The numbers of the pods that a step creates start here, until the state is renamed."""
 ALL_CACHED = frozenset([collection for owner in OWNERS.values() for collection in owner.collections])
 
 

@@ -48,7 +48,7 @@ class Turns(Programs):
                 yield JointEvent(event.name, tuple([event if at == replica else None for at in range(len(self.names))]), costs)
 
     def events(self, component: int, state: Any) -> Iterator[Event]:
-        """A leader that has sent a single request continues in that way. It crashes only after a pause."""
+        """Return the ordinary events. A leader that sends single requests has none, so it crashes only after a pause."""
         return iter(()) if is_leading(state) else super().events(component, state)
 
     def step(self, component: int, state: Any, event: Event) -> Step | None:
@@ -72,7 +72,9 @@ class Turns(Programs):
             return super().receive(component, state, message)
         suspended = state._replace(event=RECONCILE, answers=(*state.answers, message.body))
         has_ended = self._next(component, suspended) is None
-        notifications = self._others(component, IDLE if has_ended else STANDBY) if is_leading(suspended) else ()
+        notifications: tuple[Message, ...] = ()
+        if is_leading(suspended):
+            notifications = self._others(component, IDLE if has_ended else STANDBY)
         return Step(suspended.before if has_ended else suspended, notifications)
 
     def _next(self, component: int, suspended: Suspended) -> Sent | None:
