@@ -14,10 +14,10 @@ from subprocess import CompletedProcess
 from tempfile import TemporaryDirectory
 
 from tests.internal_errors import reject_internal_error
+from tests.timing import TIMEOUT_S
 
 FORKS = get_context("forkserver")
 FORKS.set_forkserver_preload(["tests.loaded_commands"])
-TIMEOUT_S = 300
 
 
 def run(

@@ -28,6 +28,7 @@ import pytest
 
 from kubeproof.conformance.nodes.programs import PROGRAMS
 from tests import commands
+from tests.timing import TIMEOUT_S
 
 pytestmark = pytest.mark.long
 
@@ -87,7 +88,7 @@ def run(example: Example, folder: Path, variables: dict[str, str]) -> None:
             env=variables,
             capture_output=True,
             text=True,
-            timeout=commands.TIMEOUT_S,
+            timeout=TIMEOUT_S,
             check=False,
         )
     output = done.stdout + done.stderr

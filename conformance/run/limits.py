@@ -6,7 +6,7 @@ import os
 import resource
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from math import ceil
 from pathlib import Path
 
@@ -57,21 +57,30 @@ class Limits:
     """The time and memory that some work may use.
 
     `time_limit_s` counts from construction, and `memory_limit_mb` is the resident size of this process. None means no limit.
+    `clock` returns the time in seconds. Tests replace it, to stop the work at the same point on every machine.
     """
 
-    def __init__(self, time_limit_s: float | None = None, memory_limit_mb: float | None = None) -> None:
+    def __init__(
+        self,
+        time_limit_s: float | None = None,
+        memory_limit_mb: float | None = None,
+        *,
+        clock: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._clock = clock
         self._time_limit_s = time_limit_s
-        self._deadline = None if time_limit_s is None else time.monotonic() + time_limit_s
+        self._deadline = None if time_limit_s is None else self._clock() + time_limit_s
         self._memory_limit_mb = memory_limit_mb
 
     def __getstate__(self) -> tuple[float | None, float | None, float | None]:
         """Send the remaining seconds instead of the deadline, since another machine has another monotonic clock."""
-        left = None if self._deadline is None else self._deadline - time.monotonic()
+        left = None if self._deadline is None else self._deadline - self._clock()
         return self._time_limit_s, left, self._memory_limit_mb
 
     def __setstate__(self, state: tuple[float | None, float | None, float | None]) -> None:
         self._time_limit_s, left, self._memory_limit_mb = state
-        self._deadline = None if left is None else time.monotonic() + left
+        self._clock = time.monotonic
+        self._deadline = None if left is None else self._clock() + left
 
     @property
     def has_time_limit(self) -> bool:
@@ -85,7 +94,7 @@ class Limits:
 
     def check(self) -> None:
         """Raise LimitReached if a limit is exceeded. It costs some microseconds, so call it every few hundred events."""
-        if self._deadline is not None and time.monotonic() > self._deadline:
+        if self._deadline is not None and self._clock() > self._deadline:
             raise LimitReached(f"time limit of {self._time_limit_s:g} s reached")
         if self._memory_limit_mb is not None and resident_mb() > self._memory_limit_mb:
             raise LimitReached(f"memory limit of {self._memory_limit_mb:g} MB reached")

@@ -5,7 +5,6 @@ from __future__ import annotations
 import gzip
 import json
 import random
-import time
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +26,7 @@ from tests.conformance.systems.raft.trace.samples import (
     run_lines,
     trace_lines,
 )
+from tests.timing import expire_after
 
 FIELDS: dict[str, Any] = {
     "subject": str,
@@ -285,12 +285,11 @@ def test_a_limit_is_unknown(limits: Limits, which: str) -> None:
 @pytest.mark.parametrize(
     "tail", [b"\n" * 10_000_000, b'{"tag":"x"}\n' * 1_000_000, START * 1_000_000], ids=["blank", "other", "events"]
 )
-def test_a_time_limit_stops_in_time(tmp_path: Path, tail: bytes) -> None:
+def test_the_time_limit_is_checked_whatever_the_lines_are(tmp_path: Path, tail: bytes) -> None:
     (tmp_path / "input").write_bytes(gzip.compress((b"" if b"tag" in tail else HEADER + START) + tail, 1))
-    begun = time.process_time()
-    result = fields(check_file(str(tmp_path / "input"), None, Limits(time_limit_s=0.1)))
+    result = fields(check_file(str(tmp_path / "input"), None, expire_after(checks=5)))
     assert result["verdict"] == "unknown"
-    assert time.process_time() - begun < 2
+    assert "time limit" in str(result["message"])
 
 
 def test_no_memory_left_is_unknown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -17,14 +17,13 @@ from kubeproof.conformance.scenarios.project import read_project
 from kubeproof.conformance.scenarios.scenario import load
 from kubeproof.conformance.schedule.placement import place
 from kubeproof.conformance.systems.raft.interaction import run_file
-from tests.recorded import TESTDATA
+from tests.recorded import MISSING, TESTDATA
+from tests.timing import TIMEOUT_S
 
 COUNTS = [pytest.param(25, id="few"), pytest.param(7_000, id="many", marks=pytest.mark.slow)]
 """The number of damaged copies of each file. Many are 10^5 for all files together, which take 40 minutes."""
 SIZE_MAX = 40_000
-SLOWEST_S = 20
 ROOT = Path(__file__).parents[3]
-GIVEN = TESTDATA
 VALUES = [
     b"null",
     b"-1",
@@ -44,15 +43,15 @@ VALUES = [
 
 RECORDINGS = [
     ROOT / "traces/bad-vote-not-stored.ndjson",
-    GIVEN / "etcd-raft/traces",
-    GIVEN / "etcd/answers",
-    GIVEN / "histories/jepsen-etcd",
-    GIVEN / "histories/kv",
-    GIVEN / "kubernetes-answers/api",
-    GIVEN / "kubernetes-answers/controllers",
-    GIVEN / "kubernetes-answers/scheduler",
-    GIVEN / "kubernetes-answers/storage",
-    GIVEN / "kubernetes/small",
+    TESTDATA / "etcd-raft/traces",
+    TESTDATA / "etcd/answers",
+    TESTDATA / "histories/jepsen-etcd",
+    TESTDATA / "histories/kv",
+    TESTDATA / "kubernetes-answers/api",
+    TESTDATA / "kubernetes-answers/controllers",
+    TESTDATA / "kubernetes-answers/scheduler",
+    TESTDATA / "kubernetes-answers/storage",
+    TESTDATA / "kubernetes/small",
 ]
 
 
@@ -103,14 +102,14 @@ def judge(read: Callable[[str], object], data: bytes, path: Path, count: int) ->
             pass
         except Exception as error:
             raise AssertionError(f"mutation {number}: {type(error).__name__}: {error}") from error
-        assert time.process_time() - begun < SLOWEST_S, f"mutation {number}"
+        assert time.process_time() - begun < TIMEOUT_S, f"mutation {number} hangs in spite of the time limit"
 
 
 @pytest.mark.parametrize("count", COUNTS)
 @pytest.mark.parametrize("source", RECORDINGS, ids=lambda path: path.name)
 def test_recordings(source: Path, count: int, tmp_path: Path) -> None:
     if not source.exists():
-        pytest.skip(f"no {source.name}")
+        pytest.skip(MISSING)
     judge(lambda path: check_file(path, None, Limits(10)), sample(source), tmp_path / "file", count)
 
 

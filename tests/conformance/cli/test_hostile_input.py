@@ -6,12 +6,12 @@ import gzip
 import json
 import os
 import subprocess
-import time
 from pathlib import Path
 
 import pytest
 
 from tests.conformance.cli.test_contract import GOOD, PROGRAM, ROOT, run
+from tests.timing import TIMEOUT_S
 
 BAD = ROOT / "traces" / "bad-vote-not-stored.ndjson"
 HEADER = '{"kubeproof":"run","version":1,"system":"raft"}\n'
@@ -95,7 +95,7 @@ def test_a_terminal_without_the_input_s_characters(form: str | None) -> None:
         [PROGRAM, "check", "-", *filter(None, [form])],
         input=LOUD.encode(),
         capture_output=True,
-        timeout=60,
+        timeout=TIMEOUT_S,
         check=False,
         env=os.environ | {"PYTHONIOENCODING": "ascii"},
     )
@@ -105,7 +105,7 @@ def test_a_terminal_without_the_input_s_characters(form: str | None) -> None:
 @pytest.mark.parametrize("form", ["--json", None])
 def test_a_name_that_is_no_text(form: str | None) -> None:
     done = subprocess.run(
-        [PROGRAM, "check", b"\xff\x1b[31m", *filter(None, [form])], capture_output=True, timeout=60, check=False
+        [PROGRAM, "check", b"\xff\x1b[31m", *filter(None, [form])], capture_output=True, timeout=TIMEOUT_S, check=False
     )
     assert done.returncode == 3
     assert b"\x1b" not in done.stdout
@@ -114,26 +114,26 @@ def test_a_name_that_is_no_text(form: str | None) -> None:
 
 @pytest.mark.parametrize("data", [GOOD.read_bytes(), gzip.compress(GOOD.read_bytes())], ids=["plain", "gzip"])
 def test_standard_input(data: bytes) -> None:
-    done = subprocess.run([PROGRAM, "check", "-", "--json"], input=data, capture_output=True, timeout=60, check=False)
+    done = subprocess.run([PROGRAM, "check", "-", "--json"], input=data, capture_output=True, timeout=TIMEOUT_S, check=False)
     assert json.loads(done.stdout)["verdict"] == "holds"
 
 
 def test_standard_input_that_says_nothing_is_left_at_the_limit() -> None:
     reader, writer = os.pipe()
-    begun = time.monotonic()
     done = subprocess.run(
-        [PROGRAM, "check", "-", "--time-limit", "0.3"], stdin=reader, capture_output=True, timeout=60, check=False
+        [PROGRAM, "check", "-", "--time-limit", "0.3"], stdin=reader, capture_output=True, timeout=TIMEOUT_S, check=False
     )
     os.close(reader)
     os.close(writer)
     assert done.returncode == 2
-    assert time.monotonic() - begun < 10
 
 
 @pytest.mark.parametrize(("closed", "code"), [("<&-", 3), (">&-", 0)])
 def test_closed_streams(closed: str, code: int) -> None:
     subject = "-" if closed == "<&-" else str(GOOD)
-    done = subprocess.run(f'"{PROGRAM}" check "{subject}" {closed}', shell=True, capture_output=True, timeout=60, check=False)
+    done = subprocess.run(
+        f'"{PROGRAM}" check "{subject}" {closed}', shell=True, capture_output=True, timeout=TIMEOUT_S, check=False
+    )
     assert done.returncode == code
     assert b"Traceback" not in done.stderr
 
@@ -141,7 +141,7 @@ def test_closed_streams(closed: str, code: int) -> None:
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="no /dev/full")
 def test_output_that_cannot_be_written_is_no_verdict() -> None:
     with open("/dev/full", "wb") as full:
-        done = subprocess.run([PROGRAM, "check", GOOD], stdout=full, stderr=subprocess.PIPE, timeout=60, check=False)
+        done = subprocess.run([PROGRAM, "check", GOOD], stdout=full, stderr=subprocess.PIPE, timeout=TIMEOUT_S, check=False)
     assert done.returncode == 4
     assert b"cannot write the results" in done.stderr
     assert b"Traceback" not in done.stderr

@@ -10,11 +10,11 @@ import os
 import resource
 import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterable
 from multiprocessing.connection import Connection
 from pathlib import Path
 
+import psutil
 import pytest
 
 from kubeproof.conformance.check import check_file
@@ -112,19 +112,19 @@ def read_with_little_memory(folder: str, sender: Connection) -> None:
         path = Path(folder, name)
         path.write_bytes(beginning)
         os.truncate(path, 8 << 30)  # without taking any space
-        begun = time.process_time()
-        sender.send((name, read(str(path)), time.process_time() - begun))
+        before = psutil.Process().io_counters().read_chars
+        sender.send((name, read(str(path)), psutil.Process().io_counters().read_chars - before))
     sender.close()
 
 
-def test_much_too_large_files_need_little_time_and_memory(tmp_path: Path) -> None:
+def test_much_too_large_files_are_neither_read_nor_held_in_memory(tmp_path: Path) -> None:
     receiver, sender = commands.FORKS.Pipe(duplex=False)
     process = commands.FORKS.Process(target=read_with_little_memory, args=(str(tmp_path), sender))
     process.start()
     sender.close()
     for expected in READERS:
-        name, message, seconds = receiver.recv()
-        assert (name, "at most" in message, seconds < 2) == (expected, True, True), message
+        name, message, bytes_read = receiver.recv()
+        assert (name, "at most" in message, bytes_read < 512 * MIB) == (expected, True, True), message
     process.join()
     assert process.exitcode == 0
 

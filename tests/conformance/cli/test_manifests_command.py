@@ -124,6 +124,7 @@ accept = [{ property = "pods_placed", object = "deploy/web", reason = "known" }]
         (f"{sys.executable} -c 'exit(str(7))'", "exits with 1: 7"),
         ("true", "empty"),
     ],
+    ids=["missing", "failing", "silent"],
 )
 def test_a_command_that_prints_no_manifests(command, message):
     with pytest.raises(kubeproof.InvalidInput, match=message):

@@ -4,7 +4,6 @@ import json
 import os
 import ssl
 import subprocess
-import time
 from contextlib import closing, contextmanager, suppress
 from datetime import UTC, datetime
 from http.client import HTTPSConnection
@@ -20,6 +19,7 @@ from kubeproof.conformance.envtest.flags import read_flags
 from kubeproof.conformance.record.etcd.server import free_ports
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import certificate
+from tests.timing import TIMEOUT_S, wait_until
 
 NAMESPACES = "/api/v1/namespaces"
 
@@ -52,13 +52,11 @@ def started(*command, **variables):
 
 
 def eventually(condition):
-    end = time.monotonic() + 120
-    while time.monotonic() < end:
-        with suppress(ConnectionError):
-            if condition():
-                return
-        time.sleep(0.1)
-    pytest.fail("timed out")
+    def is_met():
+        with suppress(ConnectionError):  # The server may not listen yet.
+            return condition()
+
+    wait_until(is_met)
 
 
 def test_users_a_restart_and_controllers(folder):
@@ -72,7 +70,7 @@ def test_users_a_restart_and_controllers(folder):
         context.load_verify_locations(folder / "apiserver.crt")
         if user:
             context.load_cert_chain(folder / user)
-        with closing(HTTPSConnection("127.0.0.1", port, context=context, timeout=60)) as client:
+        with closing(HTTPSConnection("127.0.0.1", port, context=context, timeout=TIMEOUT_S)) as client:
             client.request(method, path, body and json.dumps(body), {"Content-Type": "application/json"})
             return client.getresponse().status
 
@@ -121,7 +119,9 @@ def test_kubectl_is_the_first_on_the_path_that_is_not_ours(folder, tmp_path):
     (tmp_path / "kubectl").write_text('#!/bin/sh\necho "real $*"\n')
     (tmp_path / "kubectl").chmod(0o755)
     path = f"{folder}:{write_assets(tmp_path / 'other')}:{tmp_path}:{os.defpath}"
-    assert subprocess.check_output([folder / "kubectl", "get", "pods"], env={"PATH": path}, timeout=60) == b"real get pods\n"
+    assert (
+        subprocess.check_output([folder / "kubectl", "get", "pods"], env={"PATH": path}, timeout=TIMEOUT_S) == b"real get pods\n"
+    )
     with pytest.raises(InvalidInput, match="was not written by kubeproof"):
         write_assets(tmp_path)
 

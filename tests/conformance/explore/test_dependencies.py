@@ -14,9 +14,10 @@ from kubeproof.conformance.catalogue import module_file
 from kubeproof.conformance.explore import saving
 from kubeproof.conformance.explore.dependencies import PACKAGE, files_of, is_installed
 from kubeproof.conformance.explore.explorer import Exploration
-from kubeproof.conformance.run.limits import LimitReached, Limits
+from kubeproof.conformance.run.limits import LimitReached
 from kubeproof.conformance.scenarios.scenario import load
 from tests.sampling import sample
+from tests.timing import expire_after
 
 SCENARIOS = ["register", "raft-elections", "election-fencing", "store-leases", "etcd-crash", "cluster-endpoints", "failover"]
 
@@ -34,7 +35,7 @@ def test_all_code_that_steps_run_is_found(name: str) -> None:
     def note(frame: FrameType, _event: str, _argument: Any) -> None:
         called.add(frame.f_code.co_filename)
 
-    exploration = Exploration(model, Limits(time_limit_s=1))
+    exploration = Exploration(model, expire_after(checks=30))
     sys.setprofile(note)
     try:
         exploration.search()

@@ -21,18 +21,18 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios import explore as scenarios
 from kubeproof.conformance.scenarios.explore import How, explore
 from kubeproof.conformance.systems.examples.two_phase_commit import ABORT, PREPARE, TwoPhaseCommit
+from tests.timing import expire_after, wait_until
 
 BIG = ("managers=7",)
 STATES = 296_448
 
 
-def stopped(folder: Path, seconds: float = 0.5) -> Result:
-    return explore("two-phase-commit", BIG, Limits(time_limit_s=seconds), How(checkpoint=folder, checkpoint_every_s=0))
+def stopped(folder: Path) -> Result:
+    return explore("two-phase-commit", BIG, expire_after(checks=12), How(checkpoint=folder, checkpoint_every_s=0))
 
 
 def test_a_search_that_a_limit_ended_goes_on(tmp_path: Path) -> None:
-    explore("two-phase-commit", (), Limits())  # compiles
-    first = stopped(tmp_path, 0.2)
+    first = stopped(tmp_path)
     assert first.verdict is Verdict.UNKNOWN
     second = explore("two-phase-commit", BIG, Limits(), How(checkpoint=tmp_path))
     whole = explore("two-phase-commit", BIG, Limits())
@@ -54,8 +54,7 @@ explore("two-phase-commit", ("managers=9",), Limits(), How(threads=2, checkpoint
 def test_a_search_that_was_killed_goes_on(tmp_path: Path) -> None:
     child = subprocess.Popen([sys.executable, "-c", KILLED, str(tmp_path)])
     try:
-        while child.poll() is None and not (tmp_path / "exploration").exists():
-            pass
+        wait_until(lambda: child.poll() is not None or (tmp_path / "exploration").exists(), every_s=0.001)
     finally:
         child.send_signal(signal.SIGKILL)
         child.wait()
@@ -75,11 +74,11 @@ def test_a_search_that_was_killed_goes_on(tmp_path: Path) -> None:
 
 def test_what_a_kill_leaves_while_saving_is_removed(tmp_path: Path) -> None:
     """Between the two renames of a save, no state is in its place. Before them, the new one is half written."""
-    stopped(tmp_path, 0.2)
+    stopped(tmp_path)
     (tmp_path / "exploration").rename(tmp_path / ".exploration-1-old")
     (tmp_path / ".exploration-1-new").mkdir()
     (tmp_path / ".exploration-2-new").mkdir()
-    assert stopped(tmp_path, 0.2).details["resumed"] is True
+    assert stopped(tmp_path).details["resumed"] is True
     assert [path.name for path in tmp_path.iterdir()] == ["exploration"]
 
 
@@ -111,8 +110,6 @@ def test_numbered_searches_go_on_too(tmp_path: Path, name: str) -> None:
 
 def test_the_state_of_another_search_is_refused(tmp_path: Path) -> None:
     stopped(tmp_path)
-    if not (tmp_path / "exploration").exists():
-        pytest.skip("the machine was too slow for a level")
     with pytest.raises(InvalidInput, match="not that of another one"):
         explore("two-phase-commit", (), Limits(), How(checkpoint=tmp_path))
 

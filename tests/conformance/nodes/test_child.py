@@ -7,9 +7,9 @@ import signal
 import subprocess
 import sys
 import textwrap
-import time
 from pathlib import Path
 
+import psutil
 import pytest
 
 from kubeproof.conformance.explore.asking import Answer as Asked
@@ -25,6 +25,7 @@ from kubeproof.conformance.nodes.retake import retake
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.nodes.programs import MENDED, cluster, edited, written
+from tests.timing import TIMEOUT_S, wait_until
 
 NO_RESTORE = {'"restores": True': '"restores": False'}
 ONLY_ITS_OWN = {
@@ -160,45 +161,36 @@ def test_more_than_pipes_hold_goes_both_ways() -> None:
 ENDLESS = """
 import os, signal, sys, time
 signal.signal(signal.SIGTERM, signal.SIG_IGN)
+input()  # The first request is sent after the watchdog has started.
 open(sys.argv[1], "w").write(str(os.getpid()))
 while True:
     time.sleep(1)
 """
 
 
-def gone(pid: int, patience_s: float = 5.0) -> bool:
-    """Whether the process ends in time."""
-    deadline = time.monotonic() + patience_s
-    while time.monotonic() < deadline:
-        try:
-            os.kill(pid, 0)
-        except ProcessLookupError:
-            return True
-        if Path(f"/proc/{pid}/stat").exists() and Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "Z":
-            return True
-        time.sleep(0.02)
-    return False
+def has_exited(pid: int) -> bool:
+    try:
+        return psutil.Process(pid).status() == psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
+        return True
 
 
 def test_what_hangs_is_killed(tmp_path: Path) -> None:
-    told = tmp_path / "pid"
+    before = set(psutil.Process().children())
     with pytest.raises(InvalidInput, match="did not respond within 1 s"):
-        Conversation(f"{written(tmp_path, ENDLESS)} {told}", 3, {}, 1)
-    assert gone(int(told.read_text()))
+        Conversation(f"{written(tmp_path, ENDLESS)} {tmp_path / 'pid'}", 3, {}, 1)
+    assert set(psutil.Process().children()) <= before
 
 
 def test_what_hangs_is_killed_even_if_we_are(tmp_path: Path) -> None:
     told = tmp_path / "pid"
     command = f"{written(tmp_path, ENDLESS)} {told}"
-    asks = f"from kubeproof.conformance.nodes.child import Child\nChild({command!r}, 3, answer_s=60).initial(1)"
+    asks = f"from kubeproof.conformance.nodes.child import Child\nChild({command!r}, 3, answer_s={TIMEOUT_S}).initial(1)"
     ours = subprocess.Popen([sys.executable, "-c", asks])
-    deadline = time.monotonic() + 20
-    while not (told.exists() and told.read_text()) and time.monotonic() < deadline:
-        time.sleep(0.02)
-    time.sleep(0.5)  # its guard has started
+    wait_until(lambda: told.exists() and told.read_text())
     ours.send_signal(signal.SIGKILL)
     ours.wait()
-    assert gone(int(told.read_text()))
+    wait_until(lambda: has_exited(int(told.read_text())))
 
 
 @WAYS
@@ -211,7 +203,7 @@ def test_each_process_that_asks_has_a_child_of_its_own_which_ends_with_it(tmp_pa
     assert len(answers) == 1
     pids = [int(path.name) for path in folder.iterdir()]
     assert len(pids) == 2
-    assert all(gone(pid) for pid in pids)
+    wait_until(lambda: all(map(has_exited, pids)))
 
 
 def test_what_is_wrong_in_another_process_is_told_here(tmp_path: Path) -> None:

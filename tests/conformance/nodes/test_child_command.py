@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.explore import How, explore
 from tests.conformance.nodes.programs import MY_RAFT, edited
+from tests.timing import TIMEOUT_S, expire_after
 
 pytestmark = pytest.mark.usefixtures("compiled_search")
 PROGRAM = Path(sys.executable).parent / "kubeproof"
@@ -25,7 +25,7 @@ def kubeproof(folder: Path, *arguments: object) -> tuple[int, dict[str, object]]
     """The exit code and what is told as JSON."""
     environment = os.environ | {"XDG_CACHE_HOME": str(folder), "TMPDIR": str(folder)}
     command = [str(each) for each in (PROGRAM, *arguments, "--json")]
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120, check=False)
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
     assert not done.stderr
     return done.returncode, json.loads(done.stdout)
 
@@ -91,7 +91,7 @@ def test_a_search_of_another_program_is_not_resumed(tmp_path: Path, scenario: Pa
     """The command line is the same, the file that it names is not."""
     command = edited(tmp_path, {})
     how = How(checkpoint=tmp_path / "search", checkpoint_every_s=0, node=command)
-    assert explore(str(scenario), (), Limits(time_limit_s=1), how).verdict is Verdict.UNKNOWN
+    assert explore(str(scenario), (), expire_after(checks=20), how).verdict is Verdict.UNKNOWN
     assert edited(tmp_path, ANYBODY) == command
     code, refused = kubeproof(tmp_path, "explore", scenario, "--checkpoint", tmp_path / "search", "--node", command)
     assert (code, refused["verdict"]) == (3, "invalid")

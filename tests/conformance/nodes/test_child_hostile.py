@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 from random import Random
 
@@ -15,6 +14,7 @@ from kubeproof.conformance.nodes.retake import random_way, retake
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.nodes.programs import cluster, edited, written
+from tests.timing import TIMEOUT_S
 
 HELLO = 'return {"version": 1, "name": "my raft", "restores": True}'
 STEP = "return raft.step(**arguments)"
@@ -24,7 +24,7 @@ PRINT = "    print(json.dumps(answer(**json.loads(line))), flush=True)"
 IMPORT = "import sys"
 
 
-def complaint(command: str, answer_s: float = 10.0) -> str:
+def complaint(command: str, answer_s: float = TIMEOUT_S) -> str:
     """What is wrong with the program, in one line."""
     with Child(command, 2, answer_s=answer_s) as child, pytest.raises(InvalidInput) as problem:
         Exploration(cluster(child, 2, proposals=1, restarts=1, messages=2), Limits()).run()
@@ -68,17 +68,16 @@ def test_what_is_no_command_line(command: str) -> None:
 @pytest.mark.parametrize(
     "command",
     [
-        "sleep 100",
-        "sh -c 'exec 0<&-; sleep 100'",
+        "sleep 100000",
+        "sh -c 'exec 0<&-; sleep 100000'",
         "sh -c 'read x; while :; do printf x; sleep 0.1; done'",
         "sh -c 'while :; do echo waiting >&2; sleep 0.1; done'",
         "sh -c 'yes >&2'",
     ],
 )
 def test_who_does_not_answer_is_not_waited_for(command: str) -> None:
-    begun = time.monotonic()
+    """None of these programs exits by itself."""
     assert complaint(command, answer_s=0.5).startswith("the node did not respond within 0.5 s")
-    assert time.monotonic() - begun < 5
 
 
 @pytest.mark.parametrize("command", ["sh -c 'read x; cat /dev/zero'", "sh -c 'read x; yes | tr -d \"\\n\"'"])

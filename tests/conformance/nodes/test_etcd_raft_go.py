@@ -16,6 +16,7 @@ from kubeproof.conformance.scenarios.explore import explore_scenario
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.scenario import load
 from tests.conformance.nodes.go import NODE, needed, nodes_of
+from tests.timing import TIMEOUT_S
 
 
 @needed
@@ -86,7 +87,7 @@ def test_a_bug_of_the_library_is_none_of_its_options() -> None:
 
 def answers(*calls: object) -> list[dict[str, object]]:
     text = "".join(json.dumps(call) + "\n" for call in calls)
-    done = subprocess.run([etcd_raft_go.built()], input=text, capture_output=True, text=True, timeout=10, check=True)
+    done = subprocess.run([etcd_raft_go.built()], input=text, capture_output=True, text=True, timeout=TIMEOUT_S, check=True)
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 

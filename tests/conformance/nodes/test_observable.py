@@ -11,6 +11,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.compare import compare, compare_observable
 from tests.conformance.nodes.programs import edited, written
+from tests.timing import expire_after
 
 SMALL = ["members=2", "terms=1", "messages=2"]
 
@@ -83,7 +84,7 @@ def test_a_difference_in_the_first_state_is_shown(tmp_path: Path) -> None:
 
 
 def test_a_limit_is_no_pass() -> None:
-    assert compare_observable("raft-crash", [], "reference", Limits(time_limit_s=0.1)).verdict is Verdict.UNKNOWN
+    assert compare_observable("raft-crash", [], "reference", expire_after(checks=3)).verdict is Verdict.UNKNOWN
 
 
 def test_reads_cannot_be_observed() -> None:

@@ -8,8 +8,6 @@ import pickle
 import signal
 import subprocess
 import sys
-import time
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -21,6 +19,7 @@ from kubeproof.conformance.operators.reference import Reference
 from kubeproof.conformance.run.unfinished import program_digest
 from kubeproof.conformance.workers import cluster
 from kubeproof.conformance.workers.processes import Processes
+from tests.timing import wait_until
 
 psutil = pytest.importorskip("psutil")
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
@@ -55,13 +54,6 @@ def command_lines(text: str) -> list[list[str]]:
     """Return the command lines that contain a text. A process that has ended has none, whether it was reaped or not."""
     lines = [each.info["cmdline"] or [] for each in psutil.process_iter(["cmdline"])]
     return [line for line in lines if any(text in word for word in line)]
-
-
-def wait_until(condition: Callable[[], bool]) -> None:
-    end = time.monotonic() + 120
-    while not condition():
-        assert time.monotonic() < end
-        time.sleep(0.25)
 
 
 @pytest.mark.parametrize("number", [pytest.param(signal.SIGINT, marks=slow), signal.SIGKILL])

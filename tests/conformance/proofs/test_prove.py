@@ -31,6 +31,7 @@ from kubeproof.models.logic.prover import Opinion, Prover
 from kubeproof.models.logic.smtlib import smtlib
 from tests import commands
 from tests.models.lock import build
+from tests.timing import TIMEOUT_S
 
 PROGRAM = Path(sys.executable).with_name("kubeproof")
 PROMISED = ["one_holder", "no_robbery", "holders_are_equal"]
@@ -110,7 +111,7 @@ def test_a_killed_worker_is_unknown_with_the_cause(killed: str, lock: Specificat
 
     monkeypatch.setattr(Prover, "__call__", lambda self, task: die_or(prove_it, task.obligation, self, task))
     monkeypatch.setattr(work, "_check", lambda spec, control: die_or(check_it, control.name, spec, control))
-    results = {each.subject: each for each in prove([lock.name], None, How(processes(2)), Limits(time_limit_s=60))}
+    results = {each.subject: each for each in prove([lock.name], None, How(processes(2)), Limits(time_limit_s=TIMEOUT_S))}
     unknown = {subject: each.message for subject, each in results.items() if each.verdict is not Verdict.HOLDS}
     assert len(results) == 5
     assert "lock handover" in unknown if killed == "handover" else "lock one_holder" in unknown

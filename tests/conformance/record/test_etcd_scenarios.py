@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 
 import pytest
 
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd.scenarios import SCENARIOS, put_without_previous
-from kubeproof.conformance.record.etcd.server import Cluster, running, version_of
+from kubeproof.conformance.record.etcd.server import running, version_of
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
+from tests.timing import wait_until
 
 FINDINGS = Path(__file__).parents[3] / "docs" / "findings"
 
@@ -38,14 +38,7 @@ def test_one_transaction_takes_a_cluster_away() -> None:
     with running(BINARY, 3, IMPATIENT) as cluster, cluster.members[0].client() as client:
         for step in put_without_previous:
             client.ask(*step)
-        assert loses_its_majority(cluster)
-
-
-def loses_its_majority(cluster: Cluster) -> bool:
-    deadline = time.monotonic() + 15
-    while sum(member.runs for member in cluster.members) > 1 and time.monotonic() < deadline:
-        time.sleep(0.05)
-    return sum(member.runs for member in cluster.members) <= 1
+        wait_until(lambda: sum(member.runs for member in cluster.members) <= 1)
 
 
 @pytest.mark.parametrize("name", SCENARIOS)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import shutil
 import socket
 import subprocess
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -15,6 +14,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.record.etcd.command import record_running
 from kubeproof.conformance.record.etcd.record import Plan
 from kubeproof.conformance.run.limits import Limits
+from tests.timing import wait_until
 
 KINE = shutil.which("kine")
 
@@ -34,14 +34,12 @@ def address(tmp_path: Path) -> Iterator[str]:
 
 def _wait_for(address: str) -> None:
     host, port = address.split(":")
-    for _ in range(100):
-        try:
-            socket.create_connection((host, int(port))).close()
-        except OSError:
-            time.sleep(0.1)
-        else:
-            return
-    raise TimeoutError(f"kine does not listen on {address}")
+
+    def is_listening() -> bool:
+        with socket.socket() as client:
+            return client.connect_ex((host, int(port))) == 0
+
+    wait_until(is_listening)
 
 
 @pytest.mark.skipif(KINE is None, reason="no kine is installed")

@@ -26,6 +26,7 @@ from kubeproof.conformance.record.kubernetes.kubeconfig import read_kubeconfig
 from kubeproof.conformance.record.kubernetes.proxies import choose_proxy
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.record.api_server import api_server, kubeconfig
+from tests.timing import TIMEOUT_S
 
 SERVER = {"server": "http://127.0.0.1:1/base"}
 V1 = "client.authentication.k8s.io/v1"
@@ -157,7 +158,7 @@ def test_a_plugin_reads_only_from_a_terminal(tmp_path, mode, has_terminal, print
     keyboard, stdin = pty.openpty() if has_terminal else reversed(os.pipe())
     with open(keyboard, "wb", buffering=0) as keys, open(stdin, "rb") as source:
         keys.write(b"typed\n")
-        done = subprocess.run([sys.executable, "-c", code], stdin=source, capture_output=True, text=True, timeout=60)
+        done = subprocess.run([sys.executable, "-c", code], stdin=source, capture_output=True, text=True, timeout=TIMEOUT_S)
     assert printed in done.stdout + done.stderr
 
 
@@ -165,7 +166,7 @@ def test_what_a_plugin_starts_in_the_background_goes_on(tmp_path):
     os.mkfifo(tmp_path / "tunnel")
     script = f"(echo open > {tmp_path}/tunnel) > /dev/null 2>&1 & {printing(token='t')}"
     read_kubeconfig(kubeconfig(tmp_path, plugin(tmp_path, script), a=SERVER))
-    assert subprocess.run(["cat", tmp_path / "tunnel"], capture_output=True, timeout=30).stdout == b"open\n"
+    assert subprocess.run(["cat", tmp_path / "tunnel"], capture_output=True, timeout=TIMEOUT_S).stdout == b"open\n"
 
 
 @pytest.mark.parametrize("is_from_plugin", [False, True])

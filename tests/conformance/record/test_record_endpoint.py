@@ -22,6 +22,7 @@ from kubeproof.conformance.record.etcd.server import environment, running
 from kubeproof.conformance.record.etcd.shared import record_endpoint
 from kubeproof.conformance.run.limits import Limits
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
+from tests.timing import TIMEOUT_S
 
 KUBEPROOF = Path(sys.executable).with_name("kubeproof")
 
@@ -34,7 +35,7 @@ def url() -> Iterator[str]:
         yield process.stdout.readline().split()[0]
     finally:
         process.send_signal(signal.SIGTERM)
-        process.communicate(timeout=30)
+        process.communicate(timeout=TIMEOUT_S)
 
 
 def test_a_store_that_others_use(url: str, tmp_path: Path) -> None:

@@ -10,7 +10,6 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Iterator
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +25,7 @@ from kubeproof.conformance.run.run import Event, RunReader
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.impl.store import Version
 from tests.conformance.record.etcd import BINARY, needs_etcd
+from tests.timing import TIMEOUT_S, wait_until
 
 KUBEPROOF = Path(sys.executable).parent / "kubeproof"
 
@@ -187,17 +187,15 @@ def interrupted(folder: Path, number: signal.Signals, *options: str) -> Path:
         list(map(str, command)),
         env=os.environ | {"TMPDIR": str(temporary)},
         stderr=subprocess.DEVNULL,
-        preexec_fn=partial(signal.signal, signal.SIGINT, signal.SIG_DFL),  # shells let what they run behind ignore Ctrl-C
     )
     try:
-        while not out.exists() or out.stat().st_size == 0:
-            assert process.poll() is None
-            time.sleep(0.05)
+        wait_until(lambda: process.poll() is not None or (out.exists() and out.stat().st_size))
+        assert process.poll() is None
         time.sleep(1.0)  # some faults later
         process.send_signal(number)
         time.sleep(0.05)
         process.send_signal(number)  # closing a terminal sends SIGHUP twice
-        assert process.wait(20) in (130, -number)  # the second one may come when all is done
+        assert process.wait(TIMEOUT_S) in (130, -number)  # the second one may come when all is done
     finally:
         process.terminate()
         process.wait()

@@ -6,8 +6,7 @@ import json
 import signal
 import socket
 import subprocess
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +20,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from tests.conformance.record.api_server import kubeconfig
 from tests.conformance.serve.server import PROGRAM, Server, served
+from tests.timing import TIMEOUT_S, wait_until
 
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
@@ -67,12 +67,9 @@ def test_an_interrupted_recording_deletes_what_it_has_created(server: Server, tm
     )
     command = [PROGRAM, "record", "kubernetes-answers", "--kubeconfig", server.kubeconfig, "--story", path, "--out", out]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
-        deadline = time.monotonic() + 30
-        while namespaces(server) == before:
-            assert time.monotonic() < deadline
-            time.sleep(0.05)
+        wait_until(lambda: namespaces(server) != before)
         process.send_signal(signal.SIGTERM)
-        process.communicate(timeout=30)
+        process.communicate(timeout=TIMEOUT_S)
     assert (process.returncode, namespaces(server), out.exists()) == (130, before, False)
 
 
@@ -117,26 +114,19 @@ def test_numbers() -> None:
     assert (table["rows"], table["metadata"]) == ([{"cells": ["<ip 1>", "80:<port 1>/TCP"]}], {"resourceVersion": "v2+"})
 
 
-def until(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 60
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
-
-
 def test_watches_are_recorded_and_judged(server: Server, tmp_path: Path) -> None:
     out = tmp_path / "recorded"
     with subprocess.Popen(
         [PROGRAM, "record", "kubernetes", "--kubeconfig", server.kubeconfig, "--out", out], stdout=subprocess.PIPE, text=True
     ) as process:
         file = out / "watch-kubeproof.ndjson"
-        until(lambda: file.exists() and file.read_text().count('"WATCH"') == len(PATHS))
+        wait_until(lambda: file.exists() and file.read_text().count('"WATCH"') == len(PATHS))
         service = {"metadata": {"name": "s"}, "spec": {"ports": [{"port": 80}]}}
         with server.client() as client:
             server.send(client, "POST", "/api/v1/namespaces/default/services", service)
             server.send(client, "DELETE", "/api/v1/namespaces/default/services/s")
             server.send(client, "POST", "/api/v1/namespaces/default/services", service)
-        until(lambda: '"ADDED"' in file.read_text().partition('"DELETED"')[2])
+        wait_until(lambda: '"ADDED"' in file.read_text().partition('"DELETED"')[2])
         process.send_signal(signal.SIGTERM)
         assert "lines from kubeproof" in process.communicate()[0]
     result = check_file(str(out), None, Limits())
@@ -149,6 +139,6 @@ def test_a_server_that_does_not_answer(tmp_path: Path) -> None:
         silent.bind(("127.0.0.1", 0))  # it does not listen
         url = f"http://127.0.0.1:{silent.getsockname()[1]}"
         command = [PROGRAM, "record", "kubernetes-answers", "--kubeconfig", kubeconfig(tmp_path, a={"server": url})]
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
     assert (done.returncode, done.stdout) == (3, "")
     assert done.stderr == f"Error: {url}: no response to GET /version: Connection refused\n"

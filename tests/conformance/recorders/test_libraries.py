@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from benchmarks.fault_runs import COMPILERS, build, fault_runs
+from tests.timing import TIMEOUT_S
 
 Programs = Callable[[str], list[str]]
 
@@ -59,7 +60,7 @@ def test_a_misuse_is_violated(library: str, misuse: str, programs: Programs, tmp
 
 @pytest.mark.parametrize("library", [case("hashicorp-raft")])
 def test_the_findings_are_reproduced_without_the_recorder(library: str, programs: Programs) -> None:
-    done = subprocess.run([programs(library)[0], "-test.v"], capture_output=True, text=True, timeout=120)
+    done = subprocess.run([programs(library)[0], "-test.v"], capture_output=True, text=True, timeout=TIMEOUT_S)
     assert (done.returncode, done.stdout.count("--- PASS")) == (0, 3), done.stdout
 
 

@@ -9,6 +9,8 @@ import sys
 import psutil
 import pytest
 
+from tests.timing import TIMEOUT_S
+
 WORKERS = """
 from kubeproof.conformance.workers.processes import Processes
 
@@ -35,7 +37,7 @@ def test_no_descendant_survives(script, number):
         descendants = psutil.Process(parent.pid).children(recursive=True)
         parent.send_signal(number)
         try:
-            parent.communicate(timeout=30)  # The pipe is closed when the last process that has inherited it exits.
+            parent.communicate(timeout=TIMEOUT_S)  # The pipe is closed when the last process that has inherited it exits.
         except subprocess.TimeoutExpired:
             for each in filter(psutil.Process.is_running, descendants):
                 each.kill()

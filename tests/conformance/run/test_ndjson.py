@@ -18,6 +18,7 @@ from kubeproof.conformance.run import ndjson
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
+from tests.timing import TIMEOUT_S, count_lines, expire_after
 
 TEXT = b'{"number":1}\n{"number":2}\n' * 300
 
@@ -75,6 +76,7 @@ def test_gzip_members_follow_each_other(tmp_path: Path) -> None:
         gzip.compress(TEXT) + b"rest",
         b"\x1f\x8b\x07" + bytes(20),
     ],
+    ids=["cut trailer", "cut data", "cut header", "wrong checksum", "trailing bytes", "unknown method"],
 )
 def test_broken_gzip_is_refused(tmp_path: Path, data: bytes) -> None:
     assert "expected whole gzip data" in problem(tmp_path, data)
@@ -139,7 +141,9 @@ def pipe(tmp_path: Path) -> str:
     return str(path)
 
 
-def test_a_pipe_is_read_at_its_writers_pace(pipe: str) -> None:
+def test_a_pipe_is_read_at_its_writers_pace(pipe: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ndjson, "WRITER_PATIENCE_S", TIMEOUT_S)
+
     def write() -> None:
         time.sleep(0.05)
         with open(pipe, "wb", buffering=0) as file:
@@ -161,18 +165,17 @@ def test_a_pipe_that_nobody_writes_to_ends(pipe: str, monkeypatch: pytest.Monkey
 def test_a_silent_writer_is_waited_for_until_the_limit(pipe: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ndjson, "WRITER_PATIENCE_S", 0.05)
     keeps_open = os.open(pipe, os.O_RDWR)
-    begun = time.monotonic()
     with pytest.raises(LimitReached, match="time limit"):
-        list(read_blocks(pipe, Limits(time_limit_s=0.3)))
-    assert time.monotonic() - begun >= 0.3
+        list(read_blocks(pipe, expire_after(checks=3)))
     os.close(keeps_open)
 
 
 @pytest.mark.usefixtures("small_blocks")
 def test_limits_are_looked_at_between_blocks(tmp_path: Path) -> None:
-    blocks = read_blocks(written(tmp_path, TEXT), Limits(time_limit_s=0.05))
+    now = 0
+    blocks = read_blocks(written(tmp_path, TEXT), Limits(time_limit_s=1, clock=lambda: now))
     next(blocks)
-    time.sleep(0.06)
+    now = 2
     with pytest.raises(LimitReached):
         next(blocks)
 
@@ -247,11 +250,10 @@ def test_the_line_at_fault_is_named_with_what_was_expected(bad: bytes, what: str
 
 def test_blank_lines_cost_little() -> None:
     decoder = LineDecoder[Item]("file", Item)
-    begun = time.process_time()
-    for _ in range(20):
-        ((_, items),) = decoder.decode(b"\n" * ndjson.BLOCK_BYTES)
-        assert len(items) == ndjson.BLOCK_BYTES
-    assert time.process_time() - begun < 1
+    block = b"\n" * ndjson.BLOCK_BYTES
+    ((_, items),) = decoder.decode(block)
+    assert len(items) == ndjson.BLOCK_BYTES
+    assert count_lines(lambda: list(decoder.decode(block))) < 100
 
 
 def test_reading_streams(tmp_path: Path) -> None:

@@ -11,6 +11,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.scenarios.compare import compare, compare_at_random
 from tests.conformance.nodes.go import NODE, needed
+from tests.timing import expire_after
 
 pytestmark = needed
 
@@ -116,7 +117,7 @@ def test_the_same_seed_takes_the_same_way() -> None:
 
 
 def test_a_limit_is_no_pass() -> None:
-    assert compare("raft-crash", [], NODE, Limits(time_limit_s=0.1)).verdict is Verdict.UNKNOWN
+    assert compare("raft-crash", [], NODE, expire_after(checks=3)).verdict is Verdict.UNKNOWN
 
 
 @pytest.mark.parametrize(

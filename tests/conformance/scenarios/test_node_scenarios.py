@@ -147,7 +147,9 @@ def test_a_cluster_of_the_reference_does_all_that_the_file_allows(tmp_path: Path
     assert result.details["events"].keys() == {"campaign", "receive", "heartbeat", "propose", "restart"}  # type: ignore[attr-defined]
 
 
-@pytest.mark.parametrize("name", ["raft-vote-granted-twice", str(FOLDER / "bugs" / "raft-vote-granted-twice.yaml")])
+@pytest.mark.parametrize(
+    "name", ["raft-vote-granted-twice", str(FOLDER / "bugs" / "raft-vote-granted-twice.yaml")], ids=["name", "path"]
+)
 def test_what_is_pinned_in_a_scenario_that_ships_is_about_ours(name: str) -> None:
     scenario = load(name, (), "reference")
     assert (scenario.system, scenario.expected, scenario.property) == ("raft-nodes", Verdict.HOLDS, None)

@@ -19,6 +19,7 @@ from kubeproof.conformance.scenarios.explore import How, explore_scenario
 from kubeproof.conformance.scenarios.own_model import imported
 from kubeproof.conformance.scenarios.replay import replay
 from kubeproof.conformance.scenarios.walk import walk
+from tests.timing import TIMEOUT_S
 
 ROOT = Path(__file__).parents[3]
 LOCK = ROOT / "docs" / "tutorial" / "lock.py"
@@ -238,7 +239,7 @@ def test_a_scenario_file_cannot_name_one(tmp_path: Path) -> None:
 
 def kubeproof(*arguments: str) -> subprocess.CompletedProcess[str]:
     program = Path(sys.executable).with_name("kubeproof")
-    return subprocess.run([program, *arguments], env=os.environ, capture_output=True, text=True, timeout=120, check=False)
+    return subprocess.run([program, *arguments], env=os.environ, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
 
 
 def test_several_are_explored_and_none_hides_another(tmp_path: Path) -> None:

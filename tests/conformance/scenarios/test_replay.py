@@ -29,6 +29,7 @@ from kubeproof.conformance.systems.raft.simulation.plan import plan_from, varied
 from kubeproof.conformance.systems.raft.simulation.simulate import run_plan
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from tests.recorded import TESTDATA, needs_recordings
+from tests.timing import expire_after
 
 ROOT = Path(__file__).parents[3]
 STORED = TESTDATA / "stored"
@@ -370,8 +371,8 @@ def test_files_that_are_not_there_are_invalid(tmp_path: Path) -> None:
 def test_a_limit_is_unknown(tmp_path: Path) -> None:
     assert replay(str(GOOD), Limits(time_limit_s=0)).verdict is Verdict.UNKNOWN
     out = str(tmp_path / "run.ndjson")
-    simulate("raft", nodes=5, seed=2, events=20_000, faults=ENVIRONMENT_FAULTS, out=out)
-    result = replay(out, Limits(time_limit_s=0.1))
+    simulate("raft", nodes=5, seed=2, events=6000, faults=ENVIRONMENT_FAULTS, out=out)
+    result = replay(out, expire_after(checks=19))
     assert (result.verdict, "time limit" in result.message) == (Verdict.UNKNOWN, True)
 
 

@@ -12,6 +12,7 @@ from kubeproof.conformance.run.verdict import InvalidInput, Verdict
 from kubeproof.conformance.scenarios.explore import explore
 from kubeproof.conformance.scenarios.refine import map_for
 from kubeproof.conformance.scenarios.scenario import FULL, QUICK, load, shipped
+from tests.timing import expire_after
 
 
 @pytest.mark.slow  # `kubeproof verify` does the same, at the smallest pinned size
@@ -62,7 +63,7 @@ def test_another_count_than_the_pinned_one_is_reported(tmp_path: Path) -> None:
 
 
 def test_a_limit_is_unknown() -> None:
-    result = explore("two-phase-commit", ("managers=14",), Limits(time_limit_s=0.2))
+    result = explore("two-phase-commit", ("managers=14",), expire_after(checks=3))
     assert (result.verdict, result.details["complete"]) == (Verdict.UNKNOWN, False)
 
 

@@ -13,6 +13,7 @@ import pytest
 
 from kubeproof.conformance.record.etcd.server import free_ports
 from kubeproof.conformance.serve.credentials import certificate, write_kubeconfig
+from tests.timing import TIMEOUT_S
 
 API_SERVER, SCHEDULER, CONTROLLER_MANAGER = "kube-apiserver", "kube-scheduler", "kube-controller-manager"
 
@@ -76,4 +77,4 @@ def _running(program: str, options: list[str], folder: Path) -> Iterator[None]:
             yield
         finally:
             process.terminate()
-            process.wait(30)
+            process.wait(TIMEOUT_S)

@@ -7,7 +7,7 @@ import ssl
 import subprocess
 import sys
 from base64 import b64decode
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from http.client import HTTPSConnection
 from pathlib import Path
@@ -15,6 +15,8 @@ from typing import Any
 from urllib.parse import urlsplit
 
 import yaml
+
+from tests.timing import TIMEOUT_S
 
 PROGRAM = Path(sys.executable).with_name("kubeproof")
 
@@ -35,7 +37,7 @@ class Cluster:
     def client(self) -> Iterator[HTTPSConnection]:
         """A connection."""
         with closing(
-            HTTPSConnection(self._address.hostname or "", self._address.port, context=self._trust, timeout=30)
+            HTTPSConnection(self._address.hostname or "", self._address.port, context=self._trust, timeout=TIMEOUT_S)
         ) as client:
             yield client
 
@@ -58,10 +60,10 @@ class Server(Cluster):
 
 
 @contextmanager
-def served(folder: Path, *options: str) -> Iterator[Server]:
+def served(folder: Path, *options: str, program: Sequence[str | Path] = (PROGRAM,)) -> Iterator[Server]:
     """Run a server until the block ends. It must end without an error, unless the test has ended it."""
     kubeconfig = folder / "kubeconfig"
-    command = [PROGRAM, "serve", "--kubeconfig", kubeconfig, *options]
+    command = [*program, "serve", "--kubeconfig", kubeconfig, *options]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout
@@ -71,7 +73,7 @@ def served(folder: Path, *options: str) -> Iterator[Server]:
         finally:
             was_running = process.poll() is None
             process.terminate()
-            _, errors = process.communicate(timeout=30)
+            _, errors = process.communicate(timeout=TIMEOUT_S)
         if was_running:
             assert process.returncode == 0, errors
             assert not errors, errors

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import json
 import subprocess
-import time
 from pathlib import Path
 
 import pytest
 
 from tests.conformance.serve.cluster import Cluster
 from tests.conformance.serve.server import PROGRAM, served
+from tests.timing import TIMEOUT_S, wait_until
 
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
@@ -41,10 +41,7 @@ def test_roles_are_enforced_and_the_run_holds(tmp_path: Path, options: tuple[str
             json.load(response)
             return response.status
 
-        deadline = time.monotonic() + 30
-        while code(MAPS) != 200:  # until the role is aggregated
-            assert time.monotonic() < deadline
-            time.sleep(0.1)
+        wait_until(lambda: code(MAPS) == 200)  # until the role is aggregated
         assert code(f"{RBAC}/roles") == 403
     assert subprocess.run([PROGRAM, command, run], capture_output=True, check=False).returncode == 0
 
@@ -56,7 +53,7 @@ def test_each_own_warning_is_logged_once(tmp_path: Path) -> None:
             path = "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies"
             assert server.send(client, "POST", path, {"metadata": {"name": name}})[0] == 201
         server.process.terminate()
-        server.process.wait(30)
+        server.process.wait(TIMEOUT_S)
         assert server.process.stderr
         identity, policy = server.process.stderr.read().splitlines()
     assert "--authorization RBAC" in identity

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 
 import pytest
@@ -11,6 +10,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.serve.journal import FILE
 from tests.conformance.serve.server import Server, served
+from tests.timing import wait_until
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 ACCOUNTS = "/api/v1/namespaces/default/serviceaccounts"
@@ -28,9 +28,7 @@ def test_files_are_for_their_owner_only(tmp_path: Path, exist: bool) -> None:
 
 def new_token(server: Server) -> str:
     with server.client() as client:
-        end = time.monotonic() + 30
-        while server.send(client, "POST", ACCOUNTS, {"metadata": {"name": "robot"}})[0] not in (201, 409):
-            assert time.monotonic() < end
+        wait_until(lambda: server.send(client, "POST", ACCOUNTS, {"metadata": {"name": "robot"}})[0] in (201, 409))
         return str(server.send(client, "POST", f"{ACCOUNTS}/robot/token", {"spec": {}})[1]["status"]["token"])
 
 

@@ -6,7 +6,6 @@ import json
 import os
 import shutil
 import subprocess
-import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -44,6 +43,7 @@ from kubeproof.impl.store.requests import (
     WatchResponse,
 )
 from tests.conformance.serve.server import PROGRAM
+from tests.timing import TIMEOUT_S, wait_until
 
 grpc = pytest.importorskip("grpc")
 ETCDCTL = shutil.which("etcdctl")
@@ -59,13 +59,13 @@ class Client:
     def send(self, method: str, request: Any, response: Any) -> Any:
         """Send a request over a method like KV/Put."""
         return self._channel.unary_unary(f"/etcdserverpb.{method}", encode, lambda data: decode(response, data))(
-            request, timeout=10
+            request, timeout=TIMEOUT_S
         )
 
     def stream(self, method: str, write: Any, requests: Iterator[Any], response: Any) -> Any:
         """Open a stream."""
         return self._channel.stream_stream(f"/etcdserverpb.{method}", write, lambda data: decode(response, data))(
-            requests, timeout=10
+            requests, timeout=TIMEOUT_S
         )
 
     def error(self, method: str, request: Any) -> tuple[str, str]:
@@ -88,7 +88,7 @@ def served(*options: str) -> Iterator[tuple[str, Client]]:
                 yield url, Client(channel)
         finally:
             process.terminate()
-            _, errors = process.communicate(timeout=30)
+            _, errors = process.communicate(timeout=TIMEOUT_S)
         assert (process.returncode, errors) == (0, "")
 
 
@@ -132,7 +132,7 @@ def test_keys_watches_leases_and_status(tmp_path: Path) -> None:
 def _then_wait(requests: Iterator[Any]) -> Iterator[Any]:
     """Send requests, and keep the stream open: it is canceled in the end."""
     yield from requests
-    Event().wait(10)
+    Event().wait(TIMEOUT_S)
 
 
 @pytest.mark.parametrize(
@@ -160,10 +160,7 @@ def test_a_lease_that_expires_is_no_violation(tmp_path: Path) -> None:
         lease = client.send("Lease/LeaseGrant", LeaseGrantRequest(2), LeaseGrantResponse).id
         create = TxnRequest((Compare(target=CompareTarget.MOD, key=b"a"),), (PutRequest(b"a", lease=lease),))
         assert client.send("KV/Txn", create, TxnResponse).succeeded
-        deadline = time.monotonic() + 30
-        while client.send("KV/Range", RangeRequest(b"a"), RangeResponse).kvs:
-            assert time.monotonic() < deadline
-            time.sleep(0.1)
+        wait_until(lambda: not client.send("KV/Range", RangeRequest(b"a"), RangeResponse).kvs)
         client.send("KV/Put", PutRequest(b"a"), PutResponse)
     assert check_file(run, None, Limits()).verdict.value == "holds"
 
@@ -178,7 +175,7 @@ def test_a_panic_ends_the_store() -> None:
             request = RangeRequest(b"a", ALL, sort_order=1, sort_target=9)
             Client(channel).send("KV/Put", PutRequest(b"a"), PutResponse)
             assert Client(channel).error("KV/Range", request)[0] in ("UNAVAILABLE", "CANCELLED")
-        _, errors = process.communicate(timeout=30)
+        _, errors = process.communicate(timeout=TIMEOUT_S)
     assert process.returncode == 1
     assert errors.startswith("kubeproof serve: the store has panicked: ")
 
@@ -205,7 +202,7 @@ def test_etcdctl() -> None:
             environment = {**os.environ, "ETCDCTL_API": "3"}
             command = [str(ETCDCTL), "--endpoints", url, *arguments]
             return subprocess.run(
-                command, input=text, capture_output=True, text=True, timeout=30, check=True, env=environment
+                command, input=text, capture_output=True, text=True, timeout=TIMEOUT_S, check=True, env=environment
             ).stdout
 
         assert etcdctl("put", "a", "1") == "OK\n"
@@ -234,6 +231,6 @@ def test_members_of_a_cluster(tmp_path: Path) -> None:
             assert len(leaders) == 1
             watch.cancel()
         process.terminate()
-        _, errors = process.communicate(timeout=30)
+        _, errors = process.communicate(timeout=TIMEOUT_S)
     assert (process.returncode, errors) == (0, "")
     assert check_file(str(run), None, Limits()).verdict.value == "holds"

@@ -8,6 +8,8 @@ from typing import Any
 
 import pytest
 
+from tests.timing import run_in_virtual_time
+
 pytest.importorskip("grpc")
 
 from kubeproof.conformance.serve.etcd import service
@@ -69,6 +71,6 @@ def test_a_member_without_a_leader_ends_the_watches_of_clients_that_want_one(mon
     async def both() -> list[Any]:
         return await asyncio.gather(watch(("hasleader", "true")), watch(), return_exceptions=True)
 
-    wanted, unwanted = asyncio.run(both())
+    wanted, unwanted = run_in_virtual_time(both())
     assert wanted.args == ("UNAVAILABLE", "etcdserver: no leader")
     assert isinstance(unwanted, TimeoutError)

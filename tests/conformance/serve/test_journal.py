@@ -20,6 +20,7 @@ from kubeproof.conformance.systems.kubernetes.answers.apiserver.run_events impor
 from kubeproof.impl.apiserver.alone import Alone
 from kubeproof.impl.apiserver.messages import Request
 from tests.conformance.serve.server import served
+from tests.timing import TIMEOUT_S
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -123,7 +124,7 @@ def test_a_server_with_a_full_disk_exits(tmp_path: Path, option: str) -> None:
     with served(tmp_path, "--api-only", option, str(tmp_path / "full")) as server, server.client() as client:
         resource.prlimit(server.process.pid, resource.RLIMIT_FSIZE, (50_000, 50_000))
         assert server.send(client, "POST", MAPS, {"metadata": {"name": "large"}, "data": {"a": "x" * 60_000}})[0] == 500
-        assert server.process.wait(30) == 3
+        assert server.process.wait(TIMEOUT_S) == 3
         assert server.process.stderr
         (line,) = server.process.stderr.read().splitlines()
         assert f"{option}: cannot write" in line

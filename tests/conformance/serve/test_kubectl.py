@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 
 from tests.conformance.serve.server import served
+from tests.timing import TIMEOUT_S
 
 KUBECTL = shutil.which("kubectl")
 
@@ -126,7 +127,7 @@ class Kubectl:
 
     def __call__(self, command: str) -> str:
         with self.started(command) as process:
-            output, _ = process.communicate(timeout=60)
+            output, _ = process.communicate(timeout=TIMEOUT_S)
         assert process.returncode == 0, f"kubectl {command}: {output}"
         return output.strip()
 

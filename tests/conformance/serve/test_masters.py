@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from pathlib import Path
 
 import pytest
@@ -11,6 +10,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.scenarios.replay import replay
 from tests.conformance.serve.server import Cluster, served
+from tests.timing import wait_until
 
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
@@ -26,7 +26,5 @@ def test_each_master_has_an_address(tmp_path: Path) -> None:
             first.request("GET", f"{MAPS}?watch=1&fieldSelector=metadata.name=a", headers=server.headers)
             assert masters[1].send(second, "POST", MAPS, {"metadata": {"name": "a"}})[0] == 201
             assert b'"ADDED"' in first.getresponse().readline()
-            deadline = time.monotonic() + 30
-            while masters[2].send(third, "GET", "/api/v1/nodes/node-1")[0] != 200:
-                assert time.monotonic() < deadline
+            wait_until(lambda: masters[2].send(third, "GET", "/api/v1/nodes/node-1")[0] == 200)
     assert replay(str(run), Limits()).verdict is Verdict.HOLDS

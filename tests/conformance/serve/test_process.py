@@ -8,13 +8,13 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 from pathlib import Path
 
 import pytest
 
 from kubeproof.conformance.serve import notes
 from tests.conformance.serve.server import PROGRAM, served
+from tests.timing import TIMEOUT_S
 
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
@@ -24,22 +24,32 @@ MAPS = "/api/v1/namespaces/default/configmaps"
 
 def run(*arguments: str) -> tuple[int, str]:
     """Exit code and standard error of a server that cannot start."""
-    done = subprocess.run([PROGRAM, "serve", "--api-only", *arguments], capture_output=True, text=True, timeout=60, check=False)
+    done = subprocess.run(
+        [PROGRAM, "serve", "--api-only", *arguments], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
+    )
     return done.returncode, done.stderr
+
+
+PATIENT = """
+from kubeproof.conformance.cli import main
+from kubeproof.conformance.serve import https
+https.CLOSING_S *= 1000
+main()
+"""
+"""The program with a grace period so long that it hangs if it waits for a client."""
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_ends_watches_and_idle_connections(number: signal.Signals, tmp_path: Path) -> None:
-    with served(tmp_path, "--api-only") as server, server.client() as idle, server.client() as client:
+    program = sys.executable, "-c", PATIENT
+    with served(tmp_path, "--api-only", program=program) as server, server.client() as idle, server.client() as client:
         assert server.send(idle, "POST", MAPS, {"metadata": {"name": "a"}})[0] == 201
         client.request("GET", f"{MAPS}?watch=1", headers=server.headers)
         watch = client.getresponse()
         assert b"ADDED" in watch.readline()
-        begun = time.monotonic()
         server.process.send_signal(number)
         assert watch.read() == b""
-        assert server.process.wait(timeout=30) == 0
-        assert time.monotonic() - begun < 4, "it waited for clients"
+        assert server.process.wait(timeout=TIMEOUT_S) == 0
 
 
 def test_a_port_that_is_taken() -> None:
@@ -62,7 +72,9 @@ def test_a_kubeconfig_of_somebody_else_is_kept(tmp_path: Path) -> None:
 @pytest.mark.parametrize("module", ["cryptography", "httptools", "uvicorn"])
 def test_without_the_extra(module: str) -> None:
     program = f"import sys; sys.modules[{module!r}] = None\nfrom kubeproof.conformance.cli.main import main; main()"
-    done = subprocess.run([sys.executable, "-c", program, "serve"], capture_output=True, text=True, timeout=60, check=False)
+    done = subprocess.run(
+        [sys.executable, "-c", program, "serve"], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
+    )
     assert (done.returncode, done.stderr.count("\n")) == (3, 1)
     assert "needs the extra `server`" in done.stderr
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from http.client import HTTPSConnection
@@ -18,13 +17,13 @@ from kubeproof.conformance.scenarios.replay import replay
 from tests.conformance.serve.real_components import API_SERVER, CONTROLLER_MANAGER, SCHEDULER, api_server, component, find
 from tests.conformance.serve.server import Cluster, served
 from tests.conformance.serve.test_etcd import served as served_etcd
+from tests.timing import wait_until
 
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
 
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 PODS = "/api/v1/namespaces/default/pods"
-CONVERGES_S = 120.0
 READY = {"type": "Ready", "status": "True"}
 
 
@@ -32,11 +31,11 @@ def deploy(cluster: Cluster, client: HTTPSConnection, work: Callable[[], None] =
     """Create a Deployment of 20 pods, roll out another image, and delete it. Call `work` meanwhile."""
 
     def until(condition: Callable[[], bool]) -> None:
-        deadline = time.monotonic() + CONVERGES_S
-        while not condition():
-            assert time.monotonic() < deadline
+        def work_and_check() -> bool:
             work()
-            time.sleep(0.2)
+            return condition()
+
+        wait_until(work_and_check, every_s=0.2)
 
     def is_available() -> bool:
         _, found = cluster.send(client, "GET", f"{DEPLOYMENTS}/web")
@@ -48,10 +47,8 @@ def deploy(cluster: Cluster, client: HTTPSConnection, work: Callable[[], None] =
     template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": "nginx", "image": "nginx"}]}}
     web = {"metadata": {"name": "web"}, "spec": {"replicas": 20, "selector": {"matchLabels": labels}, "template": template}}
     until(lambda: cluster.send(client, "GET", "/api/v1/namespaces/default/serviceaccounts/default")[0] == 200)
-    begun = time.monotonic()
     assert cluster.send(client, "POST", DEPLOYMENTS, web)[0] == 201
     until(is_available)
-    print(f"20 pods are available after {time.monotonic() - begun:.1f} s")
     image = {"spec": {"template": {"spec": {"containers": [{"name": "nginx", "image": "nginx:2"}]}}}}
     assert cluster.send(client, "PATCH", f"{DEPLOYMENTS}/web", image, "application/strategic-merge-patch+json")[0] == 200
     until(is_available)
@@ -92,16 +89,16 @@ def test_an_api_server_on_the_reference_store(tmp_path: Path) -> None:
 
 def until_ready(cluster: Cluster, client: HTTPSConnection) -> None:
     """Wait for an API server that starts."""
-    deadline = time.monotonic() + CONVERGES_S
-    while True:
+
+    def is_ready() -> bool:
         try:
             client.request("GET", "/readyz", headers=cluster.headers)
-            if client.getresponse().read() == b"ok":
-                return
+            return client.getresponse().read() == b"ok"
         except OSError:
             client.close()
-        assert time.monotonic() < deadline
-        time.sleep(0.2)
+            return False
+
+    wait_until(is_ready, every_s=0.2)
 
 
 class Nodes:

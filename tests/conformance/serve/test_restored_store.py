@@ -18,6 +18,7 @@ from kubeproof.conformance.systems.kubernetes.model.objects import LABELS, TEMPL
 from kubeproof.impl.client.requests import CONFIG_MAPS, PODS, REPLICA_SETS, SERVICE_ACCOUNTS
 from tests.conformance.serve.real_components import CONTROLLER_MANAGER, component, find
 from tests.conformance.serve.server import Cluster
+from tests.timing import TIMEOUT_S
 
 SERVER = Path(__file__).with_name("ending_server.py")
 LOST = 100
@@ -83,7 +84,7 @@ def test_a_pod_is_replaced_after_a_restore_only_if_the_controllers_are_restarted
         for number in range(LOST):
             api.send("POST", CONFIG_MAPS.path("default"), {"metadata": {"name": f"lost-{number}"}})
         api.send("PATCH", web, {"spec": {"replicas": 2}})
-        server.wait(60)
+        server.wait(TIMEOUT_S)
         restore()
         if not is_restarted:
             with api.served():

@@ -5,7 +5,6 @@ from __future__ import annotations
 import http.client
 import socket
 import threading
-import time
 from contextlib import suppress
 from pathlib import Path
 
@@ -15,6 +14,7 @@ from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.serve.server import Server, served
+from tests.timing import wait_until
 
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
@@ -37,8 +37,7 @@ def test_killed_server_keeps_what_it_has_answered(tmp_path: Path) -> None:
     with served(tmp_path, *data) as server:
         writer = threading.Thread(target=create_until_killed, args=(server, created))
         writer.start()
-        while len(created) < 20:
-            time.sleep(0.01)
+        wait_until(lambda: len(created) >= 20)
         server.process.kill()
         server.process.wait()
         writer.join()
@@ -60,10 +59,7 @@ def test_run_of_a_server(tmp_path: Path) -> None:
         spec = {"replicas": 2, "selector": {"matchLabels": labels}, "template": pod}
         path = "/apis/apps/v1/namespaces/default/deployments"
         assert server.send(client, "POST", path, {"metadata": {"name": "web"}, "spec": spec})[0] == 201
-        deadline = time.monotonic() + 20
-        while server.send(client, "GET", f"{path}/web")[1]["status"].get("availableReplicas") != 2:
-            assert time.monotonic() < deadline
-            time.sleep(0.05)
+        wait_until(lambda: server.send(client, "GET", f"{path}/web")[1]["status"].get("availableReplicas") == 2)
     result = check_file(str(run), None, Limits())
     assert (result.verdict, result.message) == (Verdict.HOLDS, "")
 

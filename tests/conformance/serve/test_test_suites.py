@@ -20,6 +20,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.background import Cluster
 from kubeproof.conformance.serve.manifests import read_manifests
 from tests.conformance.serve import server
+from tests.timing import TIMEOUT_S
 
 DEFINITION = """
 apiVersion: apiextensions.k8s.io/v1
@@ -111,7 +112,7 @@ def test_a_signal_stops_the_command_its_children_and_the_cluster() -> None:
         kubeconfig = Path(process.stdout.readline().strip())
         assert kubeconfig.exists()
         process.terminate()
-        process.communicate(timeout=60)  # the pipe stays open as long as a child lives
+        process.communicate(timeout=TIMEOUT_S)  # the pipe stays open as long as a child lives
     assert process.returncode == 128 + signal.SIGTERM
     assert not kubeconfig.exists()
 
@@ -227,6 +228,6 @@ def test_logs_and_rejected_commands(cluster: Cluster, path: str, code: int, text
 def test_exec(cluster: Cluster, tmp_path: Path, websockets: str, arguments: str, code: int, output: str, errors: str) -> None:
     environment = os.environ | cluster.environment | {"KUBECTL_REMOTE_COMMAND_WEBSOCKETS": websockets, "HOME": str(tmp_path)}
     command = ["kubectl", "exec", "web", *arguments.split()]
-    done = subprocess.run(command, input="input", env=environment, capture_output=True, text=True, check=False, timeout=60)
+    done = subprocess.run(command, input="input", env=environment, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
     assert (done.returncode, done.stdout) == (code, output), done.stderr
     assert errors in done.stderr

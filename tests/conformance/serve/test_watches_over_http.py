@@ -20,6 +20,7 @@ from kubeproof.conformance.serve.application import Application
 from kubeproof.impl.apiserver import watch
 from tests.conformance.serve.cluster import Cluster
 from tests.conformance.serve.server import served
+from tests.timing import TIMEOUT_S, run_in_virtual_time
 
 MAPS = "/api/v1/namespaces/default/configmaps"
 
@@ -63,7 +64,7 @@ def test_a_watch_has_events_as_they_happen_and_a_bookmark_before_its_end(monkeyp
             assert (await server.send("POST", MAPS, {"metadata": {"name": name}}))[0] == 201
         return await opened
 
-    code, events = asyncio.run(run())
+    code, events = run_in_virtual_time(run())
     assert (code, [event["type"] for event in events]) == (200, ["ADDED", "BOOKMARK"])
     versions = [int(event["object"]["metadata"]["resourceVersion"]) for event in events]
     assert versions[1] == versions[0] + 1, "the bookmark covers what the watch does not show"
@@ -78,7 +79,7 @@ def test_a_watch_over_a_websocket_has_a_message_for_each_event(tmp_path: Path) -
         def connect(query: str) -> websocket.WebSocket:
             url = f"wss://{client.host}:{client.port}{MAPS}?watch=1&labelSelector=a&{query}"
             options = {"context": ssl.create_default_context(cadata=server.certificate)}
-            return websocket.create_connection(url, 30, header=server.headers, sslopt=options, http_no_proxy=["*"])
+            return websocket.create_connection(url, TIMEOUT_S, header=server.headers, sslopt=options, http_no_proxy=["*"])
 
         socket = connect("")
         for size in (1, 70_000):
@@ -100,7 +101,7 @@ def test_a_watch_over_a_websocket_has_a_message_for_each_event(tmp_path: Path) -
 
 
 def test_a_watch_ends_when_its_client_leaves() -> None:
-    asyncio.run(asyncio.wait_for(Server().send("GET", f"{MAPS}?watch=1", leaves=True), timeout=10))
+    run_in_virtual_time(asyncio.wait_for(Server().send("GET", f"{MAPS}?watch=1", leaves=True), timeout=10))
 
 
 def test_a_list_waits_for_a_version_that_is_about_to_come(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -115,6 +116,6 @@ def test_a_list_waits_for_a_version_that_is_about_to_come(monkeypatch: pytest.Mo
         await server.send("POST", MAPS, {"metadata": {"name": "b"}})
         return [await each for each in early]
 
-    (code, (there,)), (late, (status,)) = asyncio.run(run())
+    (code, (there,)), (late, (status,)) = run_in_virtual_time(run())
     assert (code, [item["metadata"]["name"] for item in there["items"]][:2]) == (200, ["a", "b"])
     assert (late, status["reason"], status["details"]["retryAfterSeconds"]) == (504, "Timeout", 1)

@@ -8,6 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from tests.timing import TIMEOUT_S
+
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
 
@@ -46,7 +48,7 @@ def story(tmp_path_factory):
         with served(folder, *options) as server, ThreadPoolExecutor(1) as pool:
             is_called, is_released = threading.Event(), threading.Event()
             mock.responses["label"] = lambda _: add("/metadata/labels/code", str(send(server, "GET", MAPS)[0]))
-            mock.responses["hang"] = lambda _: is_called.set() or (is_released.wait(60) and ALLOWED)
+            mock.responses["hang"] = lambda _: is_called.set() or (is_released.wait(TIMEOUT_S) and ALLOWED)
             mock.responses["convert"] = convert
             service = {"service": {"namespace": "system", "name": "hooks", "path": "/label"}}
             webhooks = [
@@ -58,7 +60,7 @@ def story(tmp_path_factory):
             )
             send(server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", timers(mock.config("convert")))
             hanging = pool.submit(send, server, "POST", in_default("secrets"), {"metadata": {"name": "a"}})
-            is_called.wait(30)
+            is_called.wait(TIMEOUT_S)
             seen["pod"] = first_event(server, in_default("pods"), ("/apis/apps/v1/namespaces/default/replicasets", REPLICAS))
             seen["timer"] = first_event(
                 server, "/apis/example.com/v2/timers", ("/apis/example.com/v1/timers", timer("v1", "a", s=3))

@@ -16,6 +16,7 @@ from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.workers import cluster
 from tests import commands
 from tests.ray_cluster import running
+from tests.timing import TIMEOUT_S
 
 TRACES = sorted(Path("traces").glob("*.ndjson"))[:6]
 MAIN = "import sys; from kubeproof.conformance.cli import main; sys.exit(main())"
@@ -33,7 +34,7 @@ class Ray:
 
     def python(self, program: str, *arguments: object) -> subprocess.CompletedProcess[str]:
         command = [sys.executable, "-c", program, *map(str, arguments or [self.address])]
-        return subprocess.run(command, env=self._variables, capture_output=True, text=True, check=False, timeout=300)
+        return subprocess.run(command, env=self._variables, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
 
     def results(self, *arguments: object) -> tuple[int, list[dict[str, Any]]]:
         done = self.run(*arguments, "--json")

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 
 from kubeproof.impl.store import Event, KeyValue, Options, Server, Version, WatchOptions
@@ -27,6 +25,7 @@ from kubeproof.impl.store.sizes import event_bytes, watch_response_bytes
 from kubeproof.impl.store.watch import DUPLICATE_ID, EMPTY_RANGE
 from kubeproof.impl.store.watch_fragments import OVERHEAD_BYTES, fragments
 from kubeproof.impl.store.watch_group import Group
+from tests.timing import count_lines
 
 COMPACTED = "etcdserver: mvcc: required revision has been compacted"
 PROGRESS = WatchProgressRequest()
@@ -317,11 +316,10 @@ def test_many_watchers_on_one_key() -> None:
     client.ask(*[WatchCreateRequest(b"key %d" % number) for number in range(3000)])
     client.ask(*[WatchCreateRequest(b"range %d" % number, FROM_KEY) for number in range(3)])
     client.got()
-    begun = time.process_time()
-    for _ in range(300):
-        client.write(put(b"key 7"))
-        assert [response.watch_id for response in client.got()] == [7]
-    assert time.process_time() - begun < 1
+    client.write(put(b"key 7"))
+    client.got()
+    assert count_lines(lambda: client.write(put(b"key 7"))) < 3000
+    assert [response.watch_id for response in client.got()] == [7]
 
 
 # ---- clients that do not read

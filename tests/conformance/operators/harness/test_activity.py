@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import subprocess
 import sys
-import time
 
+import psutil
 import pytest
 
 from kubeproof.conformance.operators.harness import activity
+from tests.timing import wait_until
 
 THREADS = """
 import hashlib, sys, threading, time
@@ -40,11 +41,11 @@ def test_a_new_thread_that_computes_is_seen(monkeypatch: pytest.MonkeyPatch, cha
         assert child.stdout
         try:
             child.stdout.readline()
-            while not probe.are_asleep([child.pid]):
-                time.sleep(0.002)
+            wait_until(lambda: probe.are_asleep([child.pid]))
             print(change, file=child.stdin, flush=True)
             child.stdout.readline()
-            time.sleep(0.01)  # else the main thread may still be awake, which would hide a missed thread
+            # A main thread that is still awake would hide a missed thread.
+            wait_until(lambda: psutil.Process(child.pid).status() == psutil.STATUS_SLEEPING)
             assert not probe.are_asleep([child.pid])
         finally:
             child.kill()

@@ -6,8 +6,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
-from collections.abc import Callable
 from pathlib import Path
 
 import psutil
@@ -19,6 +17,7 @@ from kubeproof.conformance.operators.harness.pod import Host
 from kubeproof.conformance.run.verdict import InvalidInput
 from kubeproof.conformance.serve.credentials import Certificate
 from tests.conformance.operators.harness.widgets import COMMAND, Counts, operator, run
+from tests.timing import wait_until
 
 FORKS = """
 import os, signal, sys, time
@@ -46,13 +45,6 @@ def shell(script: str) -> tuple[str, ...]:
 
 def with_argument(text: str) -> list[psutil.Process]:
     return [each for each in psutil.process_iter(["cmdline"]) if text in (each.info["cmdline"] or ())]
-
-
-def eventually(condition: Callable[[], object]) -> bool:
-    end = time.monotonic() + 60
-    while not condition() and time.monotonic() < end:
-        time.sleep(0.05)
-    return bool(condition())
 
 
 def test_a_command_that_does_not_exist() -> None:
@@ -121,12 +113,11 @@ def test_children_and_daemons_end_with_the_test(monkeypatch: pytest.MonkeyPatch,
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=lambda each: each.name)
 def test_nothing_is_left_when_the_harness_is_ended(number: signal.Signals, tmp_path: Path) -> None:
     started = tmp_path / "started"
-    program = f"import signal; signal.signal(signal.SIGINT, signal.default_int_handler){HARNESS}"
-    command = [sys.executable, "-c", program, sys.executable, "-S", "-c", FORKS, str(started)]
+    command = [sys.executable, "-c", HARNESS, sys.executable, "-S", "-c", FORKS, str(started)]
     with subprocess.Popen(command, stderr=subprocess.DEVNULL, start_new_session=True) as harness:
         try:
-            assert eventually(lambda: started.exists() and started.read_text())
+            wait_until(lambda: started.exists() and started.read_text())
         finally:
             os.killpg(harness.pid, number)
-    assert eventually(lambda: not with_argument(str(started)))
-    assert eventually(lambda: not Path(started.read_text()).parents[1].exists())
+    wait_until(lambda: not with_argument(str(started)))
+    wait_until(lambda: not Path(started.read_text()).parents[1].exists())

@@ -12,6 +12,7 @@ from kubeproof.conformance.explore.explorer import Broken, Exploration
 from kubeproof.conformance.explore.system import Event, Model, Network, Step
 from kubeproof.conformance.run.limits import LimitReached, Limits
 from kubeproof.conformance.systems.examples import register, two_phase_commit
+from tests.timing import expire_after
 
 pytestmark = pytest.mark.fast
 
@@ -90,4 +91,4 @@ def test_tables_grow() -> None:
 
 def test_limits_are_looked_at() -> None:
     with pytest.raises(LimitReached, match="time limit"):
-        Exploration(two_phase_commit.model(12), Limits(time_limit_s=0.2)).run()
+        Exploration(two_phase_commit.model(12), expire_after(checks=3)).run()

@@ -175,10 +175,11 @@ def test_a_lost_worker_rules_out_holds(tmp_path, adopted, monkeypatch):
 
 @pytest.mark.usefixtures("adopted")
 def test_the_time_limit_ends_the_workers(tmp_path, monkeypatch):
-    limits, workers, start = Limits(time_limit_s=60), [], Processes.start
+    workers = []
+    limits = Limits(time_limit_s=60, clock=lambda: 61 if workers else 0)
+    start = Processes.start
 
     def start_too_late(*arguments):
-        limits._deadline = 0
         workers.append(start(*arguments))
         return workers[-1]
 

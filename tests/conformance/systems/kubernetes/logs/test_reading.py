@@ -26,6 +26,7 @@ from tests.conformance.systems.kubernetes.logs.test_components import (
     zap,
 )
 from tests.conformance.systems.kubernetes.logs.test_exports import SOUND
+from tests.timing import expire_after
 
 BEGIN = datetime(2025, 12, 22, 18, 30, tzinfo=UTC)
 TWO_LEADERS = r"\S*cp-a.* believes that it holds Lease kube-system/kcm for at least 15.0 s after .*cp-b"
@@ -444,13 +445,5 @@ def test_no_pattern_looks_ahead_without_a_bound():
 
 
 def test_the_time_limit_stops_the_search_for_a_log(tmp_path):
-    class Expiring(Limits):
-        calls = 0
-
-        def check(self):
-            self.calls += 1
-            if self.calls > 3:
-                Limits(time_limit_s=0).check()
-
     (tmp_path / "a.log").write_text("nothing\n" * 200_000)
-    assert check_file(str(tmp_path), None, Expiring()).verdict is Verdict.UNKNOWN
+    assert check_file(str(tmp_path), None, expire_after(checks=3)).verdict is Verdict.UNKNOWN

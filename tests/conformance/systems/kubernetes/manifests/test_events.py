@@ -24,6 +24,7 @@ from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import processes
 from tests.conformance.systems.kubernetes.manifests import builders as b
 from tests.recorded import TESTDATA
+from tests.timing import expire_after
 
 DATA = TESTDATA / "manifests"
 
@@ -223,7 +224,7 @@ def test_two_billion_replicas_are_unknown_at_once(kind: str) -> None:
 def test_thousands_of_replicas_are_explored():
     quota = b.namespaced("ResourceQuota", "pods", hard={"pods": "1000000"})
     problem = Problem((*b.nodes(3), quota, b.workload("web", 5_000)))
-    (stopped,) = explore(problem, ["rollout"], Limits(0.2)).outcomes
+    (stopped,) = explore(problem, ["rollout"], expire_after(checks=20)).outcomes
     assert "time limit" in stopped.reasons[0]
 
 

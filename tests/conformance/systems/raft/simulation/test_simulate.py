@@ -14,6 +14,7 @@ from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.conformance.systems.raft.simulation.options import changed_options, read_options
 from kubeproof.impl.cluster.environment import ENVIRONMENT_FAULTS
 from kubeproof.impl.cluster.settings import Settings
+from tests.timing import expire_after
 
 
 def test_a_run_holds_and_tells_what_happened(tmp_path: Path) -> None:
@@ -56,7 +57,7 @@ def test_a_violation_leaves_its_run(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 
 
 def test_a_limit_gives_unknown() -> None:
-    result = simulate("raft", events=10**9, limits=Limits(time_limit_s=0.05))
+    result = simulate("raft", events=10**9, limits=expire_after(checks=3))
     assert result.verdict is Verdict.UNKNOWN
     assert "time limit" in result.message
 
