@@ -6,7 +6,6 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from tests import internal_errors
-from tests.recorded import MISSING, TESTDATA
 
 # Several parts of the tests share two cores, so the time of an example says nothing about it.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -29,9 +28,3 @@ def compiled_search() -> None:
 
     with machine_code():
         explore("two-phase-commit", (), Limits())
-
-
-def pytest_terminal_summary(terminalreporter) -> None:
-    """A test that has a case for each recording has no case without them, and pytest would not mention it."""
-    if not TESTDATA.is_dir():
-        terminalreporter.write_line(MISSING)

@@ -13,10 +13,9 @@ import pytest
 from kubeproof.conformance.check import check_file
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
-from tests.recorded import TESTDATA
+from tests.recorded import TESTDATA, needs_recordings
 
 GIVEN = TESTDATA / "etcd"
-ABSENT = pytest.mark.skipif(not GIVEN.exists(), reason=f"no recordings of real servers in {GIVEN}")
 
 Line = dict[str, Any]
 
@@ -343,7 +342,7 @@ def test_nothing_is_asked_of_a_dead_server(tmp_path: Path) -> None:
 # ---- recordings of real servers
 
 
-@ABSENT
+@needs_recordings
 def test_recordings_of_real_servers() -> None:
     rows = [row.split("\t") for row in (GIVEN / "EXPECTED.tsv").read_text().splitlines()]
     rows = [row for row in rows if row[0].startswith(("answers/a", "answers/edited")) and "a16" not in row[0]]
@@ -356,7 +355,7 @@ def test_recordings_of_real_servers() -> None:
             assert str(result.details["line"]) == row[-1]
 
 
-@ABSENT
+@needs_recordings
 def test_quirks_of_real_servers() -> None:
     result = check_file(str(GIVEN / "answers" / "quirks.ndjson"), None, Limits())
     assert (result.verdict, result.details["events"]) == (Verdict.HOLDS, 126)

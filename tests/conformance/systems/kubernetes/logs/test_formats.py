@@ -18,7 +18,7 @@ from kubeproof.conformance.systems.kubernetes.logs.facts.facts import PARTIAL, L
 from kubeproof.conformance.systems.kubernetes.logs.facts.order import BATCH, Ordered
 from kubeproof.conformance.systems.kubernetes.logs.readers.etcd import object_of
 from tests.conformance.systems.kubernetes.logs.cluster_logs import story
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA, list_recorded, read_expected
 
 GIVEN = TESTDATA / "kubernetes"
 QUICK = ("small", "restore_nobump", "restore_bump", "f1_partition_v036", "kcm_zombie")
@@ -135,15 +135,13 @@ def test_order_of_facts_that_exceed_the_memory() -> None:
 def table() -> dict[str, dict[str, str]]:
     """The expected verdicts of each recorded run, by property."""
     rows: dict[str, dict[str, str]] = {}
-    for line in (GIVEN / "EXPECTED.tsv").read_text().splitlines()[1:] if GIVEN.exists() else ():
-        path, verdict, property_, *_ = line.split("\t")
+    for path, verdict, property_, *_ in read_expected(GIVEN):
         if path in QUICK or path.startswith("edited"):
             rows.setdefault(path, {})[property_.partition(" ")[0]] = verdict
     return rows
 
 
-@needs_recordings
-@pytest.mark.parametrize("run", table())
+@pytest.mark.parametrize("run", list_recorded(table()))
 def test_recorded_clusters(run: str) -> None:
     result = check_file(str(GIVEN / run), None, Limits())
     violated = [name for name, verdict in result.details["properties"].items() if verdict == "violated"]

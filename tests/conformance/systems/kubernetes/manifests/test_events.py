@@ -23,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.world.traits import ALL
 from kubeproof.conformance.systems.kubernetes.objects.references import Json
 from kubeproof.conformance.workers.processes import processes
 from tests.conformance.systems.kubernetes.manifests import builders as b
-from tests.recorded import TESTDATA
+from tests.recorded import TESTDATA, needs_recordings
 from tests.timing import expire_after
 
 DATA = TESTDATA / "manifests"
@@ -283,7 +283,7 @@ def test_bad_events(text: str) -> None:
         parse_event(text)
 
 
-@pytest.mark.skipif(not DATA.is_dir(), reason="needs cases that were confirmed on the real components")
+@needs_recordings
 def test_cases_that_were_confirmed_on_the_real_components() -> None:
     for line in (DATA / "EXPECTED.tsv").read_text().splitlines()[1:]:
         file, event, verdict, name, *_ = line.split("\t")

@@ -12,13 +12,13 @@ from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.raft.interaction import rewrite_file, run_file
 from kubeproof.conformance.systems.raft.interaction.commands import COMMANDS
 from kubeproof.conformance.systems.raft.interaction.datadriven import Directive, parse
-from tests.recorded import TESTDATA, needs_recordings
+from tests.recorded import TESTDATA, list_recorded, needs_recordings
 
 ROOT = Path(__file__).parents[5]
 SCENARIOS = sorted((ROOT / "conformance/systems/raft/interaction/testdata").glob("*.txt"))
 GIVEN = TESTDATA / "etcd-raft"
 GIVEN_FILES = sorted(path for suite in ("interaction", "confchange", "quorum") for path in (GIVEN / suite).glob("*.txt"))
-FILES = [*SCENARIOS, *GIVEN_FILES]
+FILES = [*SCENARIOS, *list_recorded(GIVEN_FILES)]
 
 
 def name(path: Path) -> str:

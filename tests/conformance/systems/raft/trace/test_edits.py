@@ -27,7 +27,7 @@ from kubeproof.impl.raft.types import MessageType
 from kubeproof.impl.sim.world import World
 from tests.conformance.systems.raft.trace.simulated import planned_run, scheduled_run
 from tests.conformance.systems.raft.trace.with_tla import Record, with_tla, write_trace
-from tests.recorded import TESTDATA
+from tests.recorded import TESTDATA, list_recorded, read_expected
 
 Lines = list[Record]
 Steps = Callable[[Script], None]
@@ -888,12 +888,9 @@ def test_lines_are_counted_with_other_records(tmp_path: Path) -> None:
 # ---- recorded traces
 
 RECORDED = TESTDATA / "etcd-raft" / "traces"
-EXPECTED = RECORDED / "EXPECTED.tsv"
-ROWS = [row.split("\t") for row in EXPECTED.read_text().splitlines()[1:]] if EXPECTED.exists() else []
 
 
-@pytest.mark.skipif(not ROWS, reason="the recorded traces are not here")
-@pytest.mark.parametrize("row", ROWS, ids=lambda row: row[0])
+@pytest.mark.parametrize("row", list_recorded(read_expected(RECORDED)), ids=lambda row: row[0])
 def test_recorded_traces(row: list[str]) -> None:
     name, verdict, broken, line = row[:4]
     result = check_file(str(RECORDED / name), None, Limits())

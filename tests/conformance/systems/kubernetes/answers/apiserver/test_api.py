@@ -19,7 +19,7 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.api import ApiChecker, Exchange
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.same_answers import OtherAnswer
-from tests.recorded import TESTDATA
+from tests.recorded import TESTDATA, needs_recordings
 
 GIVEN = TESTDATA / "kubernetes-answers" / "api"
 
@@ -231,7 +231,7 @@ def test_what_no_recorder_writes_is_invalid(tmp_path: Path, line: Line, problem:
     assert f"x:3: {problem}" in result.message
 
 
-@pytest.mark.skipif(not GIVEN.exists(), reason=f"no recordings of real servers in {GIVEN}")
+@needs_recordings
 @pytest.mark.parametrize("name", ["bad-requests-1", "list-versions-2", "watch-selectors-2", "expired-1", "owner-references-1"])
 def test_the_same_lines_are_wrong_as_for_the_normal_form_of_the_recorder(name: str) -> None:
     """The recorder's own program normalises whole files; ours compares answer by answer."""
