@@ -42,53 +42,34 @@ explore-full: setup adapters  ## explore the big scenarios, and find every docum
 	$(RUN) kubeproof explore --group full
 	$(RUN) kubeproof bugs
 
-# The parts of a test run: whatever has tests directly in tests/, tests/conformance/ or tests/conformance/systems/.
-# Each has a pytest of its own. Four run at a time, since some wait for servers.
-PARTS := $(shell find tests -name 'test_*.py' | grep -oE '^tests/(conformance/(systems/)?)?[^/]+' | sort -ru)
-
-FOUR_AT_A_TIME := $(MAKE) --no-print-directory -k -j 4 --output-sync=target
-
-# The parts of a test run begin at the same time, and would each compile the search.
+# Each worker of pytest would compile the search, and the bytecode of all tests. Here that is done once, side by side.
 .PHONY: compiled
 compiled: setup
-	$(RUN) tests.loaded_commands
+	$(RUN) tests.loaded_commands & $(RUN) pytest --collect-only > /dev/null; wait $$!
 
-# The files and folders that have a marker.
-marked = $(patsubst %/conftest.py,%,$(shell grep -rlF --include='*.py' pytest.mark.$(1) tests | sort))
+PYTEST := $(RUN) pytest -q --durations=15 --maxprocesses=8
 
-LONG_PARTS := $(filter $(addsuffix %,$(call marked,long)),$(PARTS))
-SHORT_PARTS := $(filter-out $(LONG_PARTS),$(PARTS))
-# In these orders, no part runs alone in the end.
-FIRST_PARTS := tests/impl tests/conformance/cli
-LONGEST_PARTS := tests/conformance/systems/kubernetes tests/test_documented_bugs.py tests/models tests/conformance/systems/raft \
-	$(addprefix tests/conformance/,conform serve explore operators nodes scenarios)
+test: compiled  ## run the default tests, of every command and engine (minutes; tests/README.md)
+	$(PYTEST) -n auto
 
-test: setup  ## run the tests that need nothing but this checkout (minutes)
-	@$(FOUR_AT_A_TIME) $(FIRST_PARTS) $(filter-out $(FIRST_PARTS),$(SHORT_PARTS))
-
-test-long: setup  ## run the other tests, with all checks, the newest Python, the main job, and ray
+test-long: compiled test-adapters  ## run the other tests, with all checks, the newest Python, the main job, and ray
 	@command -v $(NEWEST_PYTHON) > /dev/null || echo "no $(NEWEST_PYTHON): test-newest is skipped"
-	@$(FOUR_AT_A_TIME) $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest) test-adapters verify \
-		$(LONGEST_PARTS) check test-ray $(filter-out $(LONGEST_PARTS),$(LONG_PARTS))
+	@$(MAKE) --no-print-directory --keep-going --jobs=2 --output-sync=target --assume-old=compiled \
+		pytest-long check verify test-ray $$(command -v $(NEWEST_PYTHON) > /dev/null && echo test-newest)
 
-ci: test  ## run all that continuous integration does
-	@$(MAKE) --no-print-directory test-long
+# There is one more worker than processors, since the tests of real servers mostly wait.
+.PHONY: pytest-long
+pytest-long: compiled
+	$(PYTEST) -n $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -m 'long and not slow'
 
-$(LONG_PARTS): test-adapters
-# The main job explores the nodes that are built, so it waits if they are being built.
-verify: $(filter test-adapters,$(MAKECMDGOALS))
-$(filter-out tests/impl tests/models,$(PARTS)): compiled
+ci:  ## run all that continuous integration does
+	@$(MAKE) --no-print-directory --keep-going test test-long
 
-# pytest exits with 5 if all tests of a part are marked slow.
-.PHONY: $(PARTS)
-$(PARTS): setup
-	$(RUN) pytest -q $@ || [ $$? = 5 ]
+test-slow: compiled adapters  ## run more cases of what other tests cover (hours)
+	$(PYTEST) -n auto -m slow
 
-test-slow: setup adapters  ## run more cases of what other tests cover (hours)
-	$(RUN) pytest -q -m slow
-
-# Only files and folders that have the marker are collected: others take time to import, or need the extras.
-FAST := -m 'fast and not slow' $(call marked,fast)
+# Only files that have the marker are collected: others take time to import, or need the extras.
+FAST := -m 'fast and not long and not slow' $(shell grep -rlF --include='test_*.py' pytest.mark.fast tests | sort)
 
 test-fast: setup  ## run the quickest tests
 	$(RUN) pytest -q $(FAST)
@@ -100,7 +81,7 @@ test-lowest: setup  ## run the quick tests with the lowest admitted versions of 
 	$(PYTHON) -m venv $(LOWEST)
 	$(PYTHON) -c 'import tomllib; print(*tomllib.load(open("pyproject.toml", "rb"))["project"]["dependencies"], sep="\n")' \
 		| sed 's/>=/==/' > $(LOWEST)/requirements.txt
-	grep -oE '^(hypothesis|jsonschema|pytest)==[^ ]+' requirements.txt >> $(LOWEST)/requirements.txt
+	grep -oE '^(hypothesis|jsonschema|pytest|pytest-xdist)==[^ ]+' requirements.txt >> $(LOWEST)/requirements.txt
 	$(LOWEST)/bin/python -m pip --disable-pip-version-check install -q --no-compile -r $(LOWEST)/requirements.txt
 	$(LOWEST)/bin/python -m pip --disable-pip-version-check install -q --no-deps -e .
 	$(LOWEST)/bin/python -m pytest -q $(filter-out tests/impl/%,$(FAST))
@@ -120,7 +101,7 @@ test-newest: setup  ## run the quick tests on the newest supported Python (NEWES
 
 # ray takes 270 MB, and contributors rarely need it.
 test-ray: compiled .venv/ray  ## run the tests that need a ray cluster, with one on this machine
-	PYTHONPATH=.venv/ray $(RUN) pytest -q tests/conformance/workers/test_cluster.py
+	PYTHONPATH=.venv/ray $(RUN) pytest -q -m 'not slow' tests/conformance/workers/test_cluster.py
 
 check: setup  ## format, lint, types
 	$(RUN) ruff format --check .

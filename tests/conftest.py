@@ -1,15 +1,32 @@
-"""Fixtures for all tests."""
+"""Settings and fixtures for all tests. README.md describes the tiers."""
 
 from __future__ import annotations
+
+import gc
+import signal
 
 import pytest
 from hypothesis import HealthCheck, settings
 
 from tests import internal_errors
 
-# Several parts of the tests share two cores, so the time of an example says nothing about it.
+# The machine may be busy, so the time of an example says nothing about it.
 settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("untimed")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    # With all tests imported, a full garbage collection is slow.
+    gc.set_threshold(50_000, 20, 20)
+    if hasattr(config, "workerinput"):
+        # A worker of pytest-xdist has a thread for its connection, so since Python 3.12 each fork would warn.
+        config.addinivalue_line("filterwarnings", "ignore:.*is multi-threaded, use of fork:DeprecationWarning")
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Send the tests of a file to one worker, since they share fixtures and cached searches."""
+    if item.get_closest_marker("xdist_group") is None:
+        item.add_marker(pytest.mark.xdist_group(item.nodeid.partition("::")[0]))
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -17,6 +34,21 @@ def fail_on_internal_errors():
     with pytest.MonkeyPatch.context() as patch:
         internal_errors.install(patch)
         yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _reset_signals() -> None:
+    """Give tests and their children the default handling of signals, however pytest was started.
+
+    `nohup` ignores SIGHUP, a shell ignores SIGINT and SIGQUIT for a background job, and children inherit that.
+    """
+    signal.pthread_sigmask(signal.SIG_SETMASK, ())
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    for number in (signal.SIGQUIT, signal.SIGTERM, signal.SIGCHLD):
+        signal.signal(number, signal.SIG_DFL)
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN:
+        # A handler that does nothing also protects pytest, but the programs that it starts do not inherit it.
+        signal.signal(signal.SIGHUP, lambda *_: None)
 
 
 @pytest.fixture(scope="session")

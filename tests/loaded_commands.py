@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import pkgutil
 from importlib import import_module
 
@@ -17,3 +18,4 @@ for package in (models, impl, conformance):
 interpreter.patience = 0  # The commands share the machine code that is loaded here.
 for scenario in ("two-phase-commit", "raft-read-alone"):  # the second needs more of the compiled search
     explore(scenario, (), Limits())
+gc.freeze()  # A collection in a fork would copy all inherited memory.

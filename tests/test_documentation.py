@@ -26,11 +26,9 @@ from typing import NamedTuple
 
 import pytest
 
-from kubeproof.conformance.nodes.programs import PROGRAMS
+from kubeproof.conformance.nodes.catalogue import not_installed
 from tests import commands
 from tests.timing import TIMEOUT_S
-
-pytestmark = pytest.mark.long
 
 ROOT = Path(__file__).parent.parent
 BLOCK = re.compile(r"^```console(?: exit=(\d+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -38,6 +36,8 @@ SESSION = re.compile(r"^```console session(?: exit=(\d+))?\n(.*?)^```$", re.MULT
 EXCERPT = re.compile(r"^```\w+ (\S+\.\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 CALL = re.compile(r"kubeproof( [^|;&<>()$]*)?")
 """A command in which a shell has nothing to do but to split it, once variables are replaced."""
+LONG = re.compile(r"--node |--real|--all|record etcd| controller-| cluster-")
+"""An example that needs another program, or explores a large scenario."""
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted((ROOT / "docs").rglob("*.md"))]
 
 
@@ -67,12 +67,16 @@ def check_output(example: Example, output: str) -> None:
     assert doctest.OutputChecker().check_output(example.output, output, flags), f"{example.command}: {output}"
 
 
-@pytest.mark.parametrize("example", examples(), ids=lambda example: f"{example.page}: {example.command[:50]}")
+@pytest.mark.parametrize(
+    "example",
+    [pytest.param(example, marks=pytest.mark.long if LONG.search(example.command) else ()) for example in examples()],
+    ids=lambda example: f"{example.page}: {example.command[:50]}",
+)
 def test_example(example: Example, tmp_path: Path) -> None:
     if "record etcd" in example.command and shutil.which("etcd") is None:
         pytest.skip("no etcd is installed")
-    for name, program in PROGRAMS.items():
-        if f"--node {name}" in example.command and (why := program.why_not_built()):
+    for node in re.findall(r"--node (\S+)", example.command):
+        if why := not_installed(node):
             pytest.skip(why)
     run(example, ROOT, environment(tmp_path))
 
@@ -114,6 +118,7 @@ def marked(session: list[Example]) -> object:
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "session", [*map(marked, sessions())], ids=lambda session: f"{session[0].page}: {session[0].command[:50]}"
 )

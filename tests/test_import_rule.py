@@ -46,6 +46,7 @@ def forbidden(package: str, source: str) -> list[str]:
     return broken
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("package", ["models", "impl"])
 def test_import_rule(package: str) -> None:
     files = sorted((ROOT / package).rglob("*.py"))
@@ -80,6 +81,7 @@ def imported_stores(source: str) -> list[str]:
     return [name for name in _imported_names(source) if f"{name}.".startswith(tuple([f"{store}." for store in STORES]))]
 
 
+@pytest.mark.long
 def test_only_the_api_server_accesses_the_store() -> None:
     files = [file for package in USE_THE_API for file in sorted((ROOT / "impl" / package).rglob("*.py"))]
     assert files
@@ -159,6 +161,7 @@ def circles(arrows: Mapping[str, set[str]]) -> list[str]:
     return []
 
 
+@pytest.mark.long
 def test_folders_depend_on_each_other_one_way() -> None:
     files = sorted((ROOT / "conformance").rglob("*.py"))
     modules = {".".join(("kubeproof", *file.relative_to(ROOT).with_suffix("").parts)): file.read_text() for file in files}
@@ -215,6 +218,7 @@ def imports_among(modules: Mapping[str, str]) -> dict[str, set[str]]:
     return {module: imported & modules.keys() for module, imported in found.items()}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("package", WITHOUT_CIRCLES)
 def test_modules_depend_on_each_other_one_way(package: str) -> None:
     files = {file.relative_to(ROOT).with_suffix(""): file.read_text() for file in sorted((ROOT / package).rglob("*.py"))}

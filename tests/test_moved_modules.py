@@ -13,9 +13,18 @@ import pytest
 
 import kubeproof
 from kubeproof._moved import MOVED, RENAMED
+from kubeproof.conformance import systems
 from kubeproof.impl import election, raft, store
 
 ELSEWHERE = {old: new for old, new in MOVED.items() if not new.startswith(f"{old}.")}
+
+
+@pytest.fixture(autouse=True)
+def _restore_subpackages():
+    """`bindings` is `systems`, so importing `bindings.lease` rebinds `systems.lease`, through which other tests patch."""
+    before = dict(vars(systems))
+    yield
+    vars(systems).update(before)
 
 
 @pytest.mark.parametrize(("old", "new"), ELSEWHERE.items())
@@ -70,6 +79,7 @@ def run(program: str) -> str:
     return done.stdout
 
 
+@pytest.mark.long
 def test_the_old_name_first() -> None:
     """What a package binds stays, whichever name is imported first."""
     program = """
@@ -97,6 +107,7 @@ def test_modules_keep_their_specification() -> None:
     assert module.__spec__.name == module.__name__ == "kubeproof.conformance.run.limits"
 
 
+@pytest.mark.long
 def test_old_names_can_be_run() -> None:
     command = [sys.executable, "-m", "kubeproof.conformance.adapters.pysyncobj", "no such version"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)

@@ -56,6 +56,7 @@ def test_a_mutant_that_was_not_applied_has_not_survived() -> None:
     assert outcome == (Fate.UNDECIDED, f"{PATH} is imported already")
 
 
+@pytest.mark.long
 def test_a_mutation_applies_to_frozen_functions_and_must_change_one() -> None:
     import_module(MUTATION.module)
     gc.freeze()

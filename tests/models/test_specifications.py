@@ -24,6 +24,7 @@ SPECS = {name: catalogue.load(name) for name in catalogue.NAMES}
 every = pytest.mark.parametrize("spec", SPECS.values(), ids=SPECS)
 
 
+@pytest.mark.long
 @every
 def test_every_action_can_happen(spec: Specification) -> None:
     assert list(empty_parts(spec, 60)) == []
@@ -38,6 +39,7 @@ def test_witness(spec: str, name: str) -> None:
         assert run(SPECS[spec], witness.script, witness.reaches, 60) is not None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [name for name, spec in SPECS.items() if spec.theorems])
 def test_theorems_are_not_vacuous_and_have_planted_bugs(name: str) -> None:
     spec = SPECS[name]
@@ -45,6 +47,7 @@ def test_theorems_are_not_vacuous_and_have_planted_bugs(name: str) -> None:
     assert {name for name, each in spec.theorems.items() if each.source} <= {each.breaks for each in spec.mutants.values()}
 
 
+@pytest.mark.long
 @every
 def test_only_what_is_declared_leaves_epr(spec: Specification) -> None:
     outside = {name.partition(": ")[2] for name in all_names(spec) if cycle(obligation(spec, name))}
@@ -89,6 +92,7 @@ def test_hints_are_up_to_date(spec: Specification) -> None:
     assert stale == []
 
 
+@pytest.mark.long
 @every
 def test_a_fast_part_of_the_proofs(spec: Specification) -> None:
     """Initial states, what follows from invariants, axioms, and every seventh step. `kubeproof prove` does all of them."""

@@ -90,6 +90,7 @@ def build_awkward():
     return spec
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", catalogue.NAMES)
 def test_a_shipped_module_parses_and_its_configuration_checks_every_claim(name, tmp_path):
     module, configuration = (path.read_text() for path in export(name, tmp_path))
@@ -167,6 +168,7 @@ def test_what_cannot_be_exported_gets_one_line(more, folder, problem, tmp_path):
     assert not (tmp_path / "tla").exists()
 
 
+@pytest.mark.long
 @needs_tlc
 def test_sany_accepts_all_modules(tmp_path):
     modules = [export(name, tmp_path)[0].name for name in catalogue.NAMES]
@@ -175,6 +177,7 @@ def test_sany_accepts_all_modules(tmp_path):
     assert not re.search(r"(?i)\berrors?\b", output), output
 
 
+@pytest.mark.long
 @needs_tlc
 @pytest.mark.parametrize("build", [build_awkward, lambda: jobs.build().spec, lambda: catalogue.load("nodes")])
 def test_tlc_counts_as_many_states_as_the_evaluator(build, tmp_path):
@@ -183,6 +186,7 @@ def test_tlc_counts_as_many_states_as_the_evaluator(build, tmp_path):
     assert tlc.read_state_count(output) == tlc.count_states(spec, choose_instance(spec))
 
 
+@pytest.mark.long
 @needs_tlc
 @pytest.mark.parametrize("name", ["nodes", "kubelets"])
 def test_tlc_finds_the_scripted_mutants(name, tmp_path):
@@ -193,6 +197,7 @@ def test_tlc_finds_the_scripted_mutants(name, tmp_path):
         assert re.search(tlc.VIOLATED, tlc.run_tlc(tmp_path, tlc.write_mutant(spec, mutant))), mutant.name
 
 
+@pytest.mark.long
 @needs_tlc
 def test_tlc_finds_a_lost_wake_up(tmp_path):
     built = jobs.build()
@@ -205,6 +210,7 @@ def test_tlc_finds_a_lost_wake_up(tmp_path):
     assert "Temporal propert" in tlc.run_tlc(tmp_path, tlc.write_mutant(built.spec, built.spec.mutants["no_wake_up"]))
 
 
+@pytest.mark.long
 @needs_tlc
 @pytest.mark.parametrize("dropped", [{"faults": ("submit",)}, {"fair": {}}])
 def test_tlc_refutes_a_theorem_without_one_of_its_assumptions(dropped, tmp_path):

@@ -14,6 +14,9 @@ from typing import Any
 import pytest
 import yaml
 
+pytestmark = pytest.mark.long
+
+
 ROOT = Path(__file__).parents[2]
 ACTION = yaml.safe_load((ROOT / "action.yml").read_text())
 STEPS = {step.get("id"): step for step in ACTION["runs"]["steps"]}

@@ -14,6 +14,9 @@ import pytest
 
 from tests.test_documentation import check_output, commands_in, environment
 
+pytestmark = pytest.mark.long
+
+
 ROOT = Path(__file__).parents[2]
 PACKAGES = ("conformance", "impl", "models", "traces")
 

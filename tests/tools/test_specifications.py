@@ -12,6 +12,7 @@ from tools.manual.specifications import FOLDER, index, page, pages
 pytestmark = pytest.mark.fast
 
 
+@pytest.mark.long
 def test_the_pages_are_current() -> None:
     made = {path.name: path.read_text() for path in FOLDER.glob("*.md")}
     assert made == pages(), "run python -m tools.manual"

@@ -12,6 +12,9 @@ from click.testing import CliRunner
 from kubeproof.conformance.cli.main import cli
 from tests.conformance.systems.raft.trace.samples import BAD
 
+pytestmark = pytest.mark.fast
+
+
 ANSWERS = [
     {"meta": {"server": "3.6.14", "operations": 4}},
     *[{"i": at, "op": "Put", "req": {"key": "a"}, "resp": {"header": {"revision": at + 2}}} for at in range(4)],

@@ -28,6 +28,9 @@ from tests.conformance.systems.raft.trace.samples import (
 )
 from tests.timing import expire_after
 
+pytestmark = pytest.mark.fast
+
+
 FIELDS: dict[str, Any] = {
     "subject": str,
     "kind": str,
@@ -282,6 +285,7 @@ def test_a_limit_is_unknown(limits: Limits, which: str) -> None:
     assert "events were accepted" in result["message"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "tail", [b"\n" * 10_000_000, b'{"tag":"x"}\n' * 1_000_000, START * 1_000_000], ids=["blank", "other", "events"]
 )

@@ -18,6 +18,9 @@ import pytest
 from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.systems.raft.trace.samples import BAD, check_bytes, run_lines, trace_lines
 
+pytestmark = pytest.mark.fast
+
+
 Lines = Sequence[bytes]
 TIME = "2026-01-02T03:04:05.678901234Z"
 

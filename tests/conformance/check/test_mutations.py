@@ -20,6 +20,9 @@ from kubeproof.conformance.systems.raft.interaction import run_file
 from tests.recorded import MISSING, TESTDATA
 from tests.timing import TIMEOUT_S
 
+pytestmark = pytest.mark.fast
+
+
 COUNTS = [pytest.param(25, id="few"), pytest.param(7_000, id="many", marks=pytest.mark.slow)]
 """The number of damaged copies of each file. Many are 10^5 for all files together, which take 40 minutes."""
 SIZE_MAX = 40_000

@@ -14,6 +14,8 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Result, Verdict
 from tests.conformance.systems.jepsen.test_jepsen import TXN
 
+pytestmark = pytest.mark.fast
+
 
 def pod(type_: str, version: int) -> str:
     metadata = {"name": "web", "namespace": "shop", "uid": "u1", "resourceVersion": str(version)}

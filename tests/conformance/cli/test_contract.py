@@ -171,6 +171,7 @@ def test_replay_result() -> None:
     assert (good["kind"], good["verdict"], absent["verdict"], done.returncode) == ("replay", "holds", "invalid", 3)
 
 
+@pytest.mark.long
 def test_bugs_result() -> None:
     done = run("bugs", "raft-vote-granted-twice", "nonsense", "--json")
     found, unknown = (json.loads(line) for line in done.stdout.splitlines())
@@ -178,6 +179,7 @@ def test_bugs_result() -> None:
     assert (found["kind"], found["verdict"], unknown["verdict"], done.returncode) == ("bug", "holds", "invalid", 3)
 
 
+@pytest.mark.long
 def test_bugs_are_listed_and_shown_as_a_table() -> None:
     listed = run("bugs", "--list").stdout.splitlines()
     assert any(
@@ -189,6 +191,7 @@ def test_bugs_are_listed_and_shown_as_a_table() -> None:
     assert rest[0].split()[:3] == ["with", "the", "bug:"]
 
 
+@pytest.mark.long
 def test_who_stops_reading_is_no_violation() -> None:
     command = f'"{PROGRAM}" check {GOOD} {GOOD} {GOOD} | true; exit ${{PIPESTATUS[0]}}'
     for _ in range(5):
@@ -196,6 +199,7 @@ def test_who_stops_reading_is_no_violation() -> None:
         assert (done.returncode, done.stderr) == (141, "")
 
 
+@pytest.mark.long
 def test_colours_are_for_terminals_that_want_them() -> None:
     def shown(**environment: str) -> bytes:
         reader, terminal = os.openpty()
@@ -303,6 +307,7 @@ def test_junit_escapes_what_means_no_good(text: str, kind: str, field: str) -> N
     assert len(case) == 1
 
 
+@pytest.mark.long
 def test_every_engine_writes_junit(tmp_path: Path) -> None:
     for command in (["explore", "register"], ["replay", str(GOOD)], ["bugs", "nonsense"], ["interaction", "absent"]):
         out = tmp_path / f"{command[0]}.xml"

@@ -30,6 +30,7 @@ def documented_rows():
     return [head, *rows]
 
 
+@pytest.mark.long
 def test_the_table_has_the_row_of_the_manual_and_explains_its_letters(tmp_path):
     done = explore_all(tmp_path, "--set", "workload=replicaset")
     assert done.returncode == 0
@@ -50,6 +51,7 @@ def test_the_manual_has_the_whole_table(tmp_path, monkeypatch):
     assert (done.returncode, printed_rows(done.stdout)) == (0, documented_rows())
 
 
+@pytest.mark.long
 def test_json_has_a_result_for_each_cell_and_forbids_a_hazard_where_it_exists(tmp_path):
     done = explore_all(tmp_path, *SMALL, "--json", "--forbid", "outage")
     results = {each["fault"]: each for each in map(json.loads, done.stdout.splitlines())}

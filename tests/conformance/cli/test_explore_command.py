@@ -20,6 +20,7 @@ def kubeproof(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]
     return commands.run(arguments, variables=os.environ | {"XDG_CACHE_HOME": str(folder), "TMPDIR": str(folder)})
 
 
+@pytest.mark.long
 def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "election-failover", "--verbose")
     assert done.returncode == 0, done.stderr
@@ -36,6 +37,7 @@ def test_people_read_what_happened_and_what_never_did(tmp_path: Path) -> None:
     assert ("generated" in first, "generated" in short, others) == (True, False, [judged, dropped])
 
 
+@pytest.mark.long
 def test_what_the_scenario_refines_is_judged_or_said_not_to_be(tmp_path: Path) -> None:
     done = kubeproof(
         tmp_path, "explore", "--json", "raft-elections", "--set", "changes=1", "--set", "spares=1", "--set", "add=true"
@@ -63,6 +65,7 @@ def test_no_way_to_search_changes_the_outcome(tmp_path: Path, how: tuple[str, ..
     assert (answer["collision_probability"] == 0) is (how == ("--exact",))
 
 
+@pytest.mark.long
 def test_settings_change_options_too(tmp_path: Path) -> None:
     done = kubeproof(tmp_path, "explore", "--json", "raft-elections", "--set", "pre_vote=true", "--set", "terms=1")
     answer = json.loads(done.stdout)
@@ -70,6 +73,7 @@ def test_settings_change_options_too(tmp_path: Path) -> None:
     assert answer["labels"]["becomes_pre_candidate"] > 0
 
 
+@pytest.mark.long
 def test_a_group_is_listed_and_explored(tmp_path: Path) -> None:
     listed = kubeproof(tmp_path, "explore", "--list", "--group", "full").stdout.splitlines()
     assert {line.split()[0] for line in listed} == {"full"}

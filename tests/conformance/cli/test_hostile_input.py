@@ -49,6 +49,7 @@ def test_a_limit_is_less_than_a_violation_and_more_than_nothing() -> None:
     assert run("check", GOOD, "absent", "--memory-limit", "1").returncode == 2
 
 
+@pytest.mark.long
 def test_each_kind_of_bad_file_has_its_line(tmp_path: Path) -> None:
     bad = {
         "empty": b"",
@@ -89,6 +90,7 @@ def test_json_tells_the_input_as_it_is_and_escapes_it() -> None:
     assert "\x1b[31m" in json.loads(done.stdout)["message"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("form", ["--json", None])
 def test_a_terminal_without_the_input_s_characters(form: str | None) -> None:
     done = subprocess.run(
@@ -112,6 +114,7 @@ def test_a_name_that_is_no_text(form: str | None) -> None:
     assert b"Traceback" not in done.stderr
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("data", [GOOD.read_bytes(), gzip.compress(GOOD.read_bytes())], ids=["plain", "gzip"])
 def test_standard_input(data: bytes) -> None:
     done = subprocess.run([PROGRAM, "check", "-", "--json"], input=data, capture_output=True, timeout=TIMEOUT_S, check=False)

@@ -74,6 +74,7 @@ def annotated_places():
     return [(each["artifactLocation"]["uri"], each["region"]["startLine"]) for each in places]
 
 
+@pytest.mark.long
 @needs_helm
 @needs_kustomize
 def test_each_application_has_its_result_at_a_file_of_the_repository():
@@ -111,6 +112,7 @@ def test_without_helm_a_chart_is_invalid_and_hides_nothing(monkeypatch):
     assert (chart["verdict"], "install helm" in chart["message"], plain["verdict"]) == ("invalid", True, "violated")
 
 
+@pytest.mark.long
 @needs_helm
 def test_a_budget_outside_of_a_chart_is_not_lost():
     write(CHART | {"budget.yaml": BUDGET.replace("name: web", "name: second")})
@@ -118,6 +120,7 @@ def test_a_budget_outside_of_a_chart_is_not_lost():
     assert invoke(f"manifests charts/web/Chart.yaml budget.yaml {DRAIN}")[0] == 1
 
 
+@pytest.mark.long
 @needs_helm
 def test_a_chart_is_rendered_with_further_values():
     write(CHART)
@@ -129,6 +132,7 @@ def test_a_chart_is_rendered_with_further_values():
     assert result.chart == {"folder": "charts/web", "values": [*chart.values]}
 
 
+@pytest.mark.long
 @needs_helm
 def test_a_chart_that_is_invalid_by_default_is_told_to_get_values():
     write(CHART | {"charts/web/values.yaml": "replicas: -1"})
@@ -143,6 +147,7 @@ def test_a_repository_of_accepted_releases_is_told_what_to_check():
         kubeproof.manifests(".", accept=[{"property": "left_out", "reason": "their charts are checked"}])
 
 
+@pytest.mark.long
 @needs_kustomize
 def test_each_application_meets_its_own_deployed_version():
     write(OVERLAYS, "old")
@@ -172,6 +177,7 @@ def test_nothing_is_downloaded(text, monkeypatch):
         render_kustomization("large", Limits())
 
 
+@pytest.mark.long
 @needs_kustomize
 @pytest.mark.parametrize(
     ("text", "advice"),

@@ -15,6 +15,9 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import Verdict
 from kubeproof.conformance.systems.kubernetes.rules.monitor import Monitor
 
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
+
+
 FORK = Path(__file__).with_name("fork.py")
 LATE_DELETION = "controller-manager", "garbage-collection", "pause 3 delete pods default/db-0 #1"
 ROLLOUT = "controller-manager", "deployment", "no fault"

@@ -11,6 +11,9 @@ from xml.etree import ElementTree
 
 import pytest
 
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
+
+
 README = Path(__file__).parents[3] / "README.md"
 
 

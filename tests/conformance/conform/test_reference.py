@@ -39,6 +39,7 @@ def test_the_reference_elects_a_leader_and_stands_in_for_the_built_in_controller
     assert not record.stale_lists
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("fault", "creators"),
     [
@@ -68,6 +69,7 @@ def test_a_crash_of_the_reference_is_raised_instead_of_compared(monkeypatch, par
         run.__wrapped__(SCALING)
 
 
+@pytest.mark.long
 def test_a_stale_restart_needs_lists_of_any_version():
     fault = Fault("stale-restart", 1, resource="pods")
     assert run(SCALING, fault)[1].reached == (None,)

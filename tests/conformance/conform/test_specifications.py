@@ -226,6 +226,7 @@ PLANTED = [
 ]
 
 
+@pytest.mark.long
 def test_the_reference_refines_all_specifications_in_one_plan():
     refinement = Edited().check()
     assert refinement == ({oracle.name for oracle in ORACLES}, {}, {})
@@ -290,6 +291,7 @@ def test_a_rejection_of_what_the_specification_lacks_is_no_violation():
     assert "suspension" in unchecked["job"]
 
 
+@pytest.mark.long
 def test_a_lagging_watch_raises_no_false_alarm():
     steps = [patch("ReplicaSet", "web", replicas=1), {"lose-pod": {"selector": {"app": "web"}}}]
     plan = {"replaces": ["replicaset-controller"], "setup": [workload("ReplicaSet", "web", replicas=2)], "steps": steps}

@@ -69,6 +69,7 @@ def check(url, monkeypatch):
     return check
 
 
+@pytest.mark.long
 def test_the_reference_holds_among_other_writers_and_keeps_their_keys(check, client):
     class Shared(Proxy):
         def txn(self, request):
@@ -105,6 +106,7 @@ def test_progress_that_comes_too_late_for_the_cache_is_found(check, monkeypatch)
     assert "but Kubernetes waits only 0.01 s" in check(Slow, "progress_requested").message
 
 
+@pytest.mark.long
 def test_differences_that_kubernetes_ignores_do_not_fail(check):
     checked = check(Minimal, "|".join(["linearizable", "compaction_key", *(need.id for need in EXTRAS)]))
     assert checked.verdict == "holds", checked.message
@@ -191,6 +193,7 @@ def test_a_wrong_endpoint_is_invalid():
             assert "secret" not in json.dumps(checked.as_json())
 
 
+@pytest.mark.long
 def test_the_command_with_a_client_certificate(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for name, made in (("server", certificate("127.0.0.1", datetime.now(UTC))), ("client", client_certificate())):

@@ -1,4 +1,4 @@
-"""`make test-long` runs the tests of this folder."""
+"""The tests of this folder run the search as machine code."""
 
 from collections.abc import Iterator
 
@@ -12,7 +12,3 @@ def _machine_code() -> Iterator[None]:
     """Small searches would be interpreted. test_interpreting.py compares the two."""
     with machine_code():
         yield
-
-
-def pytest_itemcollected(item: pytest.Item) -> None:
-    item.add_marker(pytest.mark.long)

@@ -26,6 +26,7 @@ def names(system: str) -> set[str]:
     return {str(path.relative_to(PACKAGE)) for path in files_of([module_file(system)]) if path.is_relative_to(PACKAGE)}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", sample(SCENARIOS, {"register", "raft-elections", "cluster-endpoints"}))
 def test_all_code_that_steps_run_is_found(name: str) -> None:
     """What Python itself reports of the functions that it calls while the system computes its first steps."""

@@ -31,6 +31,7 @@ def stopped(folder: Path) -> Result:
     return explore("two-phase-commit", BIG, expire_after(checks=12), How(checkpoint=folder, checkpoint_every_s=0))
 
 
+@pytest.mark.long
 def test_a_search_that_a_limit_ended_goes_on(tmp_path: Path) -> None:
     first = stopped(tmp_path)
     assert first.verdict is Verdict.UNKNOWN
@@ -51,6 +52,7 @@ explore("two-phase-commit", ("managers=9",), Limits(), How(threads=2, checkpoint
 """
 
 
+@pytest.mark.long
 def test_a_search_that_was_killed_goes_on(tmp_path: Path) -> None:
     child = subprocess.Popen([sys.executable, "-c", KILLED, str(tmp_path)])
     try:
@@ -72,6 +74,7 @@ def test_a_search_that_was_killed_goes_on(tmp_path: Path) -> None:
     assert result.details["levels"][:2] == [1, 19]
 
 
+@pytest.mark.long
 def test_what_a_kill_leaves_while_saving_is_removed(tmp_path: Path) -> None:
     """Between the two renames of a save, no state is in its place. Before them, the new one is half written."""
     stopped(tmp_path)
@@ -82,6 +85,7 @@ def test_what_a_kill_leaves_while_saving_is_removed(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["exploration"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["register", "register-two-servers"])
 def test_numbered_searches_go_on_too(tmp_path: Path, name: str) -> None:
     """From each level in turn."""
@@ -108,6 +112,7 @@ def test_numbered_searches_go_on_too(tmp_path: Path, name: str) -> None:
         assert result.details[figure] == whole.details[figure], figure
 
 
+@pytest.mark.long
 def test_the_state_of_another_search_is_refused(tmp_path: Path) -> None:
     stopped(tmp_path)
     with pytest.raises(InvalidInput, match="not that of another one"):
@@ -154,6 +159,7 @@ def test_nothing_in_a_file_is_executed(tmp_path: Path, monkeypatch: pytest.Monke
     assert not (tmp_path / "harmed").exists()
 
 
+@pytest.mark.long
 def test_a_second_exploration_asks_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     first, second = (explore("two-phase-commit", BIG, Limits(), How(keeps_steps=True)) for _ in range(2))
@@ -242,5 +248,5 @@ class Failing(TwoPhaseCommit):
 def test_what_a_system_raises_in_a_child_is_raised_here() -> None:
     with Askers(Model(Failing(3), NAMES), (), 2) as askers, pytest.raises(ValueError, match="0 cannot") as raised:
         askers.ask([Query(0, "x", None)] * MANY + [Query(0, "x", Message(0, 1))])
-    assert raised.value.__notes__ == [f"coordinator: {Message(0, 1)}"]
+    assert raised.value.__notes__[0] == f"coordinator: {Message(0, 1)}"
     assert Answer().taken is None

@@ -22,6 +22,7 @@ def is_way(model: Model, way: Way) -> bool:
     return all(after in [reached for _, reached in successors(model, before)] for before, after in pairwise(states))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "seed"),
     [("register-two-servers", 1), ("register-two-servers", 2), ("raft-vote-granted-twice", 1), ("store-lone-tombstone", 2)],

@@ -85,6 +85,7 @@ def test_its_own_failure_counts(tmp_path):
 """
 
 
+@pytest.mark.long
 def test_the_plugin(tmp_path: Path) -> None:
     (tmp_path / "test_mine.py").write_text(TESTS)
     done = subprocess.run(
@@ -102,6 +103,7 @@ def test_the_plugin(tmp_path: Path) -> None:
     assert "assert 1 == 2" in done.stdout
 
 
+@pytest.mark.long
 def test_the_page_about_it() -> None:
     command = [sys.executable, "-m", "pytest", "-q", "docs/tutorial/test_mine.py"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)

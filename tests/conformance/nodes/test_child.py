@@ -52,6 +52,7 @@ def test_the_same_is_explored_however_it_is_brought_there(tmp_path: Path, how: d
     assert exploration.witnessed.keys() == {"elected", "committed"}
 
 
+@pytest.mark.long
 def test_a_bug_is_found_and_can_be_taken_again(tmp_path: Path) -> None:
     with Child(edited(tmp_path, EAGER), 3) as child:
         explored = cluster(child, 3, proposals=1, messages=3)
@@ -138,6 +139,7 @@ def test_options_are_those_that_it_has(tmp_path: Path) -> None:
         child.initial(1)
 
 
+@pytest.mark.long
 def test_a_counterexample_that_another_process_does_not_make_is_none(tmp_path: Path) -> None:
     """Every process gives another data to entries, so that a fresh one does not do what the first has done."""
     with Child(
@@ -175,6 +177,7 @@ def has_exited(pid: int) -> bool:
         return True
 
 
+@pytest.mark.long
 def test_what_hangs_is_killed(tmp_path: Path) -> None:
     before = set(psutil.Process().children())
     with pytest.raises(InvalidInput, match="did not respond within 1 s"):
@@ -193,6 +196,7 @@ def test_what_hangs_is_killed_even_if_we_are(tmp_path: Path) -> None:
     wait_until(lambda: has_exited(int(told.read_text())))
 
 
+@pytest.mark.long
 @WAYS
 def test_each_process_that_asks_has_a_child_of_its_own_which_ends_with_it(tmp_path: Path, how: dict[str, str]) -> None:
     folder = tmp_path / "pids"

@@ -65,6 +65,7 @@ def test_what_is_no_command_line(command: str) -> None:
         Child(command, 2).initial(1)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "command",
     [
@@ -80,11 +81,13 @@ def test_who_does_not_answer_is_not_waited_for(command: str) -> None:
     assert complaint(command, answer_s=0.5).startswith("the node did not respond within 0.5 s")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("command", ["sh -c 'read x; cat /dev/zero'", "sh -c 'read x; yes | tr -d \"\\n\"'"])
 def test_a_line_without_an_end_is_not_read_for_ever(command: str) -> None:
     assert complaint(command) == "the node sent a line of more than 1,048,576 bytes"
 
 
+@pytest.mark.long
 def test_lines_without_an_end_are_not_read_for_ever() -> None:
     assert "the node sent" in complaint("yes")
 
@@ -246,6 +249,7 @@ LOSES_VOTES = {
 """So nobody is elected in the end, and all properties hold."""
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("edits", [LOSES_VOTES, ODD | {'"restores": True': '"restores": False'}])
 def test_what_is_not_told_is_seen_on_random_ways(tmp_path: Path, edits: dict[str, str]) -> None:
     with Child(edited(tmp_path, edits), 2) as child:
@@ -255,6 +259,7 @@ def test_what_is_not_told_is_seen_on_random_ways(tmp_path: Path, edits: dict[str
             retake_random_ways(child, explored, 20)
 
 
+@pytest.mark.long
 def test_who_keeps_his_word_does_the_same_on_random_ways(tmp_path: Path) -> None:
     with Child(edited(tmp_path, {}), 3) as child:
         retake_random_ways(child, cluster(child, 3, messages=4, proposals=1, restarts=1), 3)

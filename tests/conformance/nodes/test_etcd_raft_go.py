@@ -19,6 +19,7 @@ from tests.conformance.nodes.go import NODE, needed, nodes_of
 from tests.timing import TIMEOUT_S
 
 
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize(
     "name", ["raft-elections", *(pytest.param(name, marks=pytest.mark.slow) for name in ("raft-snapshot", "raft-membership"))]
@@ -37,6 +38,7 @@ KNOWN_BUGS = {
 }
 
 
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize("bug", KNOWN_BUGS)
 def test_a_planted_bug_is_found_and_nothing_without_it(bug: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -76,6 +78,7 @@ def test_a_promise_that_a_crash_forgets_is_found_and_replayed(tmp_path: Path, mo
     assert replay(str(found.details["counterexample"]), Limits()).verdict is Verdict.HOLDS
 
 
+@pytest.mark.long
 @needed
 def test_a_bug_of_the_library_is_none_of_its_options() -> None:
     with pytest.raises(InvalidInput, match="expected one of them, got vote_granted_twice"):
@@ -99,6 +102,7 @@ def step(name: str) -> dict[str, object]:
     return {"call": "step", "event": {"name": name}}
 
 
+@pytest.mark.long
 @needed
 def test_states_are_restored_where_they_were_told() -> None:
     _, first, *_, later, later_state = answers(INIT, OBSERVE, step("campaign"), OBSERVE, step("propose"), OBSERVE)
@@ -112,6 +116,7 @@ def test_states_are_restored_where_they_were_told() -> None:
     assert answers(restore) == [{"restored": False}]
 
 
+@pytest.mark.long
 @needed
 def test_a_copy_has_a_clock_of_its_own() -> None:
     """A leader whose tick were that of the node it was copied from would never step down."""
@@ -123,6 +128,7 @@ def test_a_copy_has_a_clock_of_its_own() -> None:
     assert [told[at]["role"] for at in (3, 5)] == ["leader", "follower"]
 
 
+@pytest.mark.long
 @needed
 def test_a_state_that_keeps_no_copies_is_not_restored() -> None:
     init = {**INIT, "options": {"keeps_states": False}}

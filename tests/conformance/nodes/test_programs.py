@@ -52,6 +52,7 @@ def child(name: str, **options: bool) -> Child:
     return node
 
 
+@pytest.mark.long
 def test_what_is_not_built_is_named_and_not_counted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
     assert verify.skipped() == (
@@ -69,6 +70,7 @@ def test_all_sources_are_there(program: Program) -> None:
     assert [pattern for pattern in program.toolchain.files if not any(program.sources.glob(pattern))] == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", BOTH)
 def test_the_manual_names_their_events_and_options(name: str) -> None:
     pages = (DOCS / "node-protocol.md").read_text() + (DOCS / "reference/nodes.md").read_text()
@@ -76,6 +78,7 @@ def test_the_manual_names_their_events_and_options(name: str) -> None:
         assert [each for each in (*node.greeting.events, *node.greeting.options) if f"`{each}`" not in pages] == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", BOTH)
 def test_they_can_begin_with_a_leader(name: str) -> None:
     with child(name, elected=True) as node:
@@ -84,6 +87,7 @@ def test_they_can_begin_with_a_leader(name: str) -> None:
     assert {(each.leader, each.log, each.commit_index) for each in seen} == {(1, seen[0].log, seen[0].log[-1].index)}
 
 
+@pytest.mark.long
 @needs(HASHICORP)
 def test_a_panic_in_a_goroutine_is_a_response() -> None:
     """The entry leaves a gap, which the library finds when it applies the log."""
@@ -95,6 +99,7 @@ def test_a_panic_in_a_goroutine_is_a_response() -> None:
         assert node.step(1, first, Event("campaign")) is not None
 
 
+@pytest.mark.long
 @needs(HASHICORP)
 def test_a_budget_for_an_event_that_the_node_lacks_is_rejected() -> None:
     with pytest.raises(InvalidInput, match="transfers: expected none: hashicorp-raft has no such event"):

@@ -84,6 +84,7 @@ def test_the_documented_conversation_is_had() -> None:
     assert [json.decode(line) for line in said] == [json.decode(line) for line in answers]
 
 
+@pytest.mark.long
 def test_real_conversations_are_as_the_schema_says(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     calls: list[bytes] = []
     answers: list[bytes] = []

@@ -30,6 +30,7 @@ needed = pytest.mark.skipif(
 )
 
 
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize("id_", sample(ROWS, QUICK))
 def test_each_bug_is_found_where_it_is_and_only_there(id_: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -55,6 +56,7 @@ def test_other_names_are_refused(name: str) -> None:
         node_of(name, 3, {})
 
 
+@pytest.mark.long
 @needed
 def test_versions_stand_beside_each_other() -> None:
     old, new = versions.load(OLD), versions.load(NEW)
@@ -82,6 +84,7 @@ def to(receiver: int, answer: Answer) -> Sent:
     return next(sent for sent in answer.sends if sent.to == receiver)
 
 
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize("version", versions.SHA256)
 def test_every_version_elects_commits_and_restarts(version: str) -> None:
@@ -109,6 +112,7 @@ def test_every_version_elects_commits_and_restarts(version: str) -> None:
     assert [(entry.index, entry.term) for entry in seen.log] == [(1, 0), (2, 1), (3, 1)]
 
 
+@pytest.mark.long
 @needed
 def test_steps_are_pure() -> None:
     """Whatever its object was asked before: the same question has the same answer."""
@@ -122,6 +126,7 @@ def test_steps_are_pure() -> None:
     assert led(PySyncObj(NEW, 3)) == (leads, follows)
 
 
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize("version", [OLD, NEW])
 def test_a_loaded_state_is_read_back(version: str) -> None:
@@ -131,6 +136,7 @@ def test_a_loaded_state_is_read_back(version: str) -> None:
     assert node._loaded(1, state).read(1) == state
 
 
+@pytest.mark.long
 @needed
 def test_what_it_dies_of_is_told() -> None:
     node = PySyncObj(NEW, 3)

@@ -30,6 +30,7 @@ COMMITTED = "pysyncobj-truncated-entry-committed"
 both_ways = pytest.mark.parametrize("tcp", [False, True], ids=["handed over", "over TCP"])
 
 
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize("name", [ACKNOWLEDGED, pytest.param(COMMITTED, marks=pytest.mark.slow)])
 def test_what_is_open_is_found_and_happens_over_tcp_too(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -40,6 +41,7 @@ def test_what_is_open_is_found_and_happens_over_tcp_too(name: str, tmp_path: Pat
     assert said == f"pysyncobj {NEW}: all {result.details['steps']} steps again over TCP; {result.property} is broken"
 
 
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize("setting", ["proposals=2", "heartbeats=1"])
 def test_it_needs_what_it_has(setting: str) -> None:
@@ -68,6 +70,7 @@ def with_step(way: Way, place: int, step: Step) -> Way:
     return [*way[:place], (changed, state), *way[place + 1 :]]
 
 
+@pytest.mark.long
 @needed
 @both_ways
 def test_what_comes_to_something_else_is_told(tcp: bool) -> None:
@@ -92,6 +95,7 @@ def test_what_comes_to_something_else_is_told(tcp: bool) -> None:
         node.retake([with_step(way, later, sends.step._replace(sends=()))], over_tcp=tcp)
 
 
+@pytest.mark.long
 @needed
 @both_ways
 def test_a_message_must_have_been_sent(tcp: bool) -> None:
@@ -102,6 +106,7 @@ def test_a_message_must_have_been_sent(tcp: bool) -> None:
         node.retake([[*way[:first], *way[first + 1 :]]], over_tcp=tcp)
 
 
+@pytest.mark.long
 @needed
 def test_who_dies_must_die_again_with_the_same_words() -> None:
     """What is not there to be delivered stands for something to die of."""
@@ -119,6 +124,7 @@ def test_who_dies_must_die_again_with_the_same_words() -> None:
             node.retake([hears_nothing])
 
 
+@pytest.mark.long
 @needed
 def test_over_tcp_it_must_be_the_next() -> None:
     _, node, way = way_of(ACKNOWLEDGED)
@@ -128,6 +134,7 @@ def test_over_tcp_it_must_be_the_next() -> None:
         node.retake([way], over_tcp=True)
 
 
+@pytest.mark.long
 @needed
 @both_ways
 def test_another_version_takes_another_way(tcp: bool) -> None:
@@ -147,6 +154,7 @@ class ForgetsItsVote(PySyncObj):
         return answer._replace(state=answer.state._replace(voted_for=0))
 
 
+@pytest.mark.long
 @needed
 def test_where_nothing_is_found_random_ways_are_taken_again() -> None:
     bounds = {"proposals": 1, "restarts": 1, "heartbeats": None, "breaks": 1}
@@ -155,6 +163,7 @@ def test_where_nothing_is_found_random_ways_are_taken_again() -> None:
         confirm(cluster(ForgetsItsVote(NEW, 3), 3, 2, bounds, capacity=2), None)
 
 
+@pytest.mark.long
 @needed
 @both_ways
 def test_restarts_and_breaks_are_taken_again(tcp: bool) -> None:
@@ -172,6 +181,7 @@ def test_restarts_and_breaks_are_taken_again(tcp: bool) -> None:
     assert (leader.state.term, len(leader.state.log)) == (2, 4)
 
 
+@pytest.mark.long
 @needed
 def test_a_process_that_cannot_begin_says_why(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     node = PySyncObj(NEW, 2)
@@ -180,6 +190,7 @@ def test_a_process_that_cannot_begin_says_why(tmp_path: Path, monkeypatch: pytes
         node.retake([[]])
 
 
+@pytest.mark.long
 @needed
 def test_a_process_that_takes_too_long_is_ended(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(scratch, "TAKES_S", 0.01)
@@ -190,6 +201,7 @@ def test_a_process_that_takes_too_long_is_ended(monkeypatch: pytest.MonkeyPatch)
 # ---- the program
 
 
+@pytest.mark.long
 @needed
 def test_other_runs_are_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
@@ -214,6 +226,7 @@ def test_sizes_in_bytes_have_another_limit() -> None:
 BY_HAND = str(Path(__file__).parents[3] / "docs" / "findings" / "pysyncobj-answers-without-term.ndjson")
 
 
+@pytest.mark.long
 @needed
 def test_an_answer_from_an_earlier_reign_is_counted() -> None:
     again = replay(BY_HAND, Limits())

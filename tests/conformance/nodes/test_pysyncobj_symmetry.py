@@ -18,9 +18,12 @@ from tests.conformance.nodes.counters import Counters
 
 OLD, FORGETS, NEW = "0.3.11", "0.3.14", "0.3.17"
 
-pytestmark = pytest.mark.skipif(
-    not all(map(versions.is_installed, (OLD, FORGETS, NEW))), reason="pysyncobj is not installed: `kubeproof adapters`"
-)
+pytestmark = [
+    pytest.mark.long,
+    pytest.mark.skipif(
+        not all(map(versions.is_installed, (OLD, FORGETS, NEW))), reason="pysyncobj is not installed: `kubeproof adapters`"
+    ),
+]
 
 
 @pytest.fixture(scope="module")

@@ -59,6 +59,7 @@ def test_every_scenario_of_it_is_here() -> None:
     assert {path.stem for path in shipped(FULL) if path.stem.startswith("raftos-")} == set(FOUND)
 
 
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize("name", sample(FOUND, [name for name, steps in FOUND.items() if steps <= 10]))
 def test_what_is_wrong_is_found_and_comes_again_from_scratch(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -83,6 +84,7 @@ def test_terms_commits_and_logs_are_kept() -> None:
     assert (result.verdict, result.message, result.details["distinct"]) == (Verdict.HOLDS, "", 850784)
 
 
+@pytest.mark.long
 @pysyncobj_needed
 def test_leaders_of_others_can_commit() -> None:
     """`can_commit` is no complaint about everybody: two leaders, an entry of an older term, and messages on connections."""
@@ -92,6 +94,7 @@ def test_leaders_of_others_can_commit() -> None:
     assert (result.verdict, result.message, result.details["distinct"]) == (Verdict.HOLDS, "", 8270)
 
 
+@pytest.mark.long
 @needed
 def test_messages_in_order_do_no_harm() -> None:
     """#25 and #26 need datagrams that overtake each other."""
@@ -118,12 +121,14 @@ def test_a_group_is_explored_without_what_is_not_there(tmp_path: Path, monkeypat
     assert done.stdout.startswith("HOLDS     register ")
 
 
+@pytest.mark.long
 @needed
 def test_nothing_of_it_stays_where_it_would_be_imported() -> None:
     assert RELEASE.load("raftos") is RELEASE.load("raftos")
     assert not {"raftos", "msgpack"} & sys.modules.keys()
 
 
+@pytest.mark.long
 @needed
 def test_it_has_no_options() -> None:
     with pytest.raises(InvalidInput, match="expected none as options"):
@@ -149,6 +154,7 @@ def to(receiver: int, answer: Answer) -> Sent:
     return next(sent for sent in answer.sends if sent.to == receiver)
 
 
+@pytest.mark.long
 @needed
 def test_it_elects_commits_and_restarts() -> None:
     node = Raftos(3)
@@ -167,6 +173,7 @@ def test_it_elects_commits_and_restarts() -> None:
     assert [(entry.index, entry.term, entry.data) for entry in restarted.log] == [(0, 0, ""), (1, 1, "a")]
 
 
+@pytest.mark.long
 @needed
 def test_steps_are_pure() -> None:
     """Whatever was asked before: the same question has the same answer."""
@@ -180,6 +187,7 @@ def test_steps_are_pure() -> None:
     assert led(Raftos(3)) == (leads, follows)
 
 
+@pytest.mark.long
 @needed
 def test_numbers_of_requests_make_no_difference() -> None:
     """A leader's second heartbeat is its first: else there would be no end of states."""
@@ -188,6 +196,7 @@ def test_numbers_of_requests_make_no_difference() -> None:
     assert node.step(1, first.state, Event(HEARTBEAT)) == first
 
 
+@pytest.mark.long
 @needed
 def test_a_loaded_state_is_read_back() -> None:
     log = tuple((term, "a") for term in range(1, 13))  # it reads its log again after every fifth entry
@@ -197,6 +206,7 @@ def test_a_loaded_state_is_read_back() -> None:
         assert process.read() == state
 
 
+@pytest.mark.long
 @needed
 def test_what_it_dies_of_is_told() -> None:
     node = Raftos(3)
@@ -204,6 +214,7 @@ def test_what_it_dies_of_is_told() -> None:
         node.receive(2, node.initial(2), 1, Sent(2, "rubbish", (("term", 1), ("type", "request_vote"))))
 
 
+@pytest.mark.long
 @needed
 def test_a_way_that_it_would_not_take_is_noticed() -> None:
     """A state that was made up, and a message: from scratch other ones are seen."""
@@ -216,6 +227,7 @@ def test_a_way_that_it_would_not_take_is_noticed() -> None:
     assert "step 1: was" in str(first_difference(3, [(action._replace(taken=(silent,)), state)]))
 
 
+@pytest.mark.long
 @needed
 def test_random_ways_are_the_same_from_scratch() -> None:
     size = {"terms": 3, "proposals": 3, "restarts": 2, "messages": 6, "drops": 2, "duplicates": 2}
@@ -251,6 +263,7 @@ print(len(Log("node:1")))
 """
 
 
+@pytest.mark.long
 @needed
 @pytest.mark.parametrize(("entries", "line"), [(1, 'print(len(Log("node:1")))'), (5, 'log.write(1, {"key": "a"})')])
 def test_its_default_serializer_cannot_read_the_log(entries: int, line: str, tmp_path: Path) -> None:

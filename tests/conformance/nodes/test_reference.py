@@ -24,6 +24,7 @@ def as_nodes(name: str, *settings: str) -> Scenario:
     return load(name, settings, REFERENCE)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "name", ["raft-replication", *(pytest.param(each, marks=pytest.mark.slow) for each in ("raft-elections", "raft-pre-vote"))]
 )

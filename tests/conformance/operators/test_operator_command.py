@@ -23,7 +23,6 @@ from tests.timing import wait_until
 
 psutil = pytest.importorskip("psutil")
 widgets = pytest.importorskip("tests.conformance.operators.harness.widgets", exc_type=ImportError)
-slow = pytest.mark.slow
 
 
 @pytest.fixture
@@ -37,11 +36,11 @@ def plan(tmp_path: Path) -> Path:
     ("bug", "only", "effect"),
     [
         ("first-only", "^kill-after 1.*1$", "after step 1, ConfigMap a-2 is missing"),
-        ("none", "^kill-after 1.*1$", None),
-        pytest.param("invents", "^lag 1", "after step 1, there are 3 of ConfigMap *, not 2", marks=slow),
-        pytest.param("edges", "^down 2", "after step 2, ConfigMap a-1 exists, but should not", marks=slow),
-        pytest.param("panics", "^reject 1", "exit", marks=slow),
-        pytest.param("elect", None, None, marks=slow),
+        pytest.param("none", "^kill-after 1.*1$", None, marks=pytest.mark.long),
+        pytest.param("invents", "^lag 1", "after step 1, there are 3 of ConfigMap *, not 2", marks=pytest.mark.long),
+        pytest.param("edges", "^down 2", "after step 2, ConfigMap a-1 exists, but should not", marks=pytest.mark.long),
+        pytest.param("panics", "^reject 1", "exit", marks=pytest.mark.long),
+        pytest.param("elect", None, None, marks=pytest.mark.slow),
     ],
 )
 def test_planted_bugs(plan: Path, bug: str, only: str | None, effect: str | None) -> None:
@@ -56,7 +55,8 @@ def command_lines(text: str) -> list[list[str]]:
     return [line for line in lines if any(text in word for word in line)]
 
 
-@pytest.mark.parametrize("number", [pytest.param(signal.SIGINT, marks=slow), signal.SIGKILL])
+@pytest.mark.long
+@pytest.mark.parametrize("number", [pytest.param(signal.SIGINT, marks=pytest.mark.slow), signal.SIGKILL])
 def test_no_process_outlives_the_command(plan: Path, number: int) -> None:
     """The command, its workers, their guards and the operators all have the folder in their command lines."""
     folder, operator = str(plan.parent), [*widgets.COMMAND, str(plan)]
@@ -70,12 +70,14 @@ def test_no_process_outlives_the_command(plan: Path, number: int) -> None:
     assert [*plan.parent.glob("kubeproof-*")] == []
 
 
+@pytest.mark.long
 def test_a_typo_in_a_patch_is_named() -> None:
     typo = Step("patch", {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "default", "lables": {"a": 'b"'}}})
     ending = widgets.run(widgets.operator(steps=[typo], nodes=1), judge=widgets.Counts([0])).ending
     assert ending.message.endswith('was rejected: strict decoding error: unknown field "metadata.lables"')
 
 
+@pytest.mark.long
 def test_an_actor_of_a_cluster_runs_several_tests_and_returns_no_private_file(tmp_path: Path) -> None:
     work = pickle.loads(pickle.dumps(tester.Tester(widgets.operator(nodes=1), (), frozenset(), has_pairs=False)))
     actor = cluster._Serving(work, cluster.Place(str(tmp_path), str(tmp_path), program_digest(cluster.SOURCES)))

@@ -48,6 +48,7 @@ def write_project(folder, *further):
     (folder / "config/default/kustomization.yaml").write_text(json.dumps(default))
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not (shutil.which("kustomize") or shutil.which("kubectl")), reason="needs kustomize or kubectl")
 def test_the_plan_has_what_config_default_renders(tmp_path):
     write_project(tmp_path)

@@ -131,6 +131,7 @@ def verdicts(results):
     return {result.verdict for result in results.values()}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "name", "steps"),
     [
@@ -152,6 +153,7 @@ def test_a_bug_comes_with_a_shortest_run(prove, text, name, steps):
         assert len(run.readlines()) == steps + 2
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("text", [HEAD + LOCK, EPOCHS, HEAD + LEASE], ids=["relations", "functions", "numbers"])
 def test_a_strengthening_can_be_pasted(prove, text):
     results = prove(text)
@@ -178,6 +180,7 @@ def test_a_bug_beyond_the_search_is_unknown_with_the_whole_state(prove, monkeypa
     assert {"a", "b", "c", "count"} <= {line.split()[0] for line in result.details["picture"]}
 
 
+@pytest.mark.long
 def test_a_theorem_is_proven_and_a_lost_wake_up_gets_a_lasso(prove):
     assert prove(HEAD + QUEUE)["done"].verdict == "unknown"
     queue = QUEUE.replace("b(n) >> a(n)", "iff(a(n), b(n))")
@@ -222,6 +225,7 @@ def test_a_mistake_gets_its_line(prove, text, line, says):
     assert says in result.message
 
 
+@pytest.mark.long
 def test_the_commands_take_a_file(tmp_path):
     (tmp_path / "good.py").write_text(HEAD + LOCK + "print('noise')\n")
     (tmp_path / "bad.py").write_text(HEAD + FOUR)
@@ -238,6 +242,7 @@ def test_the_commands_take_a_file(tmp_path):
     assert "without ask.free" in mutants.stdout
 
 
+@pytest.mark.long
 def test_python_takes_a_file(tmp_path):
     (tmp_path / "mine.py").write_text(HEAD + LOCK)
     [result] = kubeproof.prove(tmp_path / "mine.py", only="alone")
@@ -295,6 +300,7 @@ def alone(n: Node, m: Node, t: Term):
 """
 
 
+@pytest.mark.long
 def test_an_election_by_quorums_is_strengthened(prove):
     source = prove(VOTES)["alone"].details["strengthening"]
     assert source.count("@s.invariant") == 2
@@ -364,6 +370,7 @@ def unique(e: Epoch, n: Node, m: Node):
 """
 
 
+@pytest.mark.long
 def test_a_ring_gets_no_clause_that_the_prover_cannot_decide(prove):
     results = prove(RING)
     assert verdicts(results) == {"holds"}

@@ -185,6 +185,7 @@ def test_without_cvc5_one_line_says_how_to_get_it(monkeypatch: pytest.MonkeyPatc
 # ---- the command line
 
 
+@pytest.mark.long
 def test_the_command() -> None:
     done = run("prove", "election", "nothing", "--json", "--jobs", 2)
     answers = [json.loads(line) for line in done.stdout.splitlines()]
@@ -197,6 +198,7 @@ def test_the_command() -> None:
     )
 
 
+@pytest.mark.long
 def test_explained() -> None:
     done = run("prove", "raft", "--property", "log_matching", "--explain")
     assert done.returncode == 0, done.stdout + done.stderr

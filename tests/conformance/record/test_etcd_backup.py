@@ -27,6 +27,9 @@ from kubeproof.impl.store import Backend, Server
 from kubeproof.impl.store.requests import WatchCreateRequest
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
 
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
+
+
 ETCDCTL = shutil.which("etcdctl")
 ETCDUTL = find(os.environ.get("KUBEPROOF_ETCDUTL", "etcdutl"))
 RESTORES = ETCDUTL or ETCDCTL

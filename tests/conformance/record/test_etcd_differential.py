@@ -27,6 +27,9 @@ from kubeproof.impl.store.records import Event, EventType
 from kubeproof.impl.store.requests import WatchResponse
 from tests.conformance.record.etcd import BINARY, needs_etcd
 
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
+
+
 OPERATIONS = int(os.environ.get("KUBEPROOF_ETCD_OPERATIONS", "2000"))
 MAX_REQUEST_BYTES = 4096
 

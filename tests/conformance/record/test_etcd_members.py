@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from kubeproof.conformance.record.etcd.client import Client, Failed
 from kubeproof.conformance.record.etcd.server import running, version_of
 from kubeproof.impl.etcd.bugs import NO_BUGS, Bugs
@@ -26,6 +28,9 @@ from kubeproof.impl.etcd.state import Disk
 from kubeproof.impl.store import StoreError
 from kubeproof.impl.store.requests import DeleteRangeRequest, PutRequest, RangeRequest
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
+
+pytestmark = pytest.mark.xdist_group("processes")
+
 
 OWN, NEW, NOBODY = "own", "new", 5
 """The first member, the one that is added, and one that never was."""
@@ -126,6 +131,7 @@ def alone(bugs: Bugs = NO_BUGS) -> Member:
     return member
 
 
+@pytest.mark.long
 @needs_etcd
 def test_who_is_refused_is_so_for_the_same_reason() -> None:
     assert BINARY is not None

@@ -14,9 +14,13 @@ from kubeproof.conformance.run.verdict import Verdict
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
 from tests.timing import wait_until
 
+pytestmark = pytest.mark.xdist_group("processes")
+
+
 FINDINGS = Path(__file__).parents[3] / "docs" / "findings"
 
 
+@pytest.mark.long
 @needs_etcd
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_a_finding_shows_where_it_is_said_to(name: str, tmp_path: Path) -> None:
@@ -31,6 +35,7 @@ def test_a_finding_shows_where_it_is_said_to(name: str, tmp_path: Path) -> None:
         assert result.verdict is Verdict.HOLDS, result.message
 
 
+@pytest.mark.long
 @needs_etcd
 def test_one_transaction_takes_a_cluster_away() -> None:
     """Who has not yet heard that the entry is committed lives on, alone."""

@@ -16,6 +16,9 @@ from kubeproof.conformance.record.etcd.server import Cluster, EtcdFailed, Member
 from kubeproof.impl.store.requests import RangeRequest
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
 
+pytestmark = pytest.mark.xdist_group("processes")
+
+
 PUT: tuple[str, dict[str, object]] = "Put", {"key": "a", "value": "1"}
 GET: tuple[str, dict[str, object]] = "Range", {"key": "a"}
 
@@ -36,6 +39,7 @@ def answered(member: Member, op: str, req: dict[str, object]) -> dict[str, objec
 # ---- processes
 
 
+@pytest.mark.long
 @needs_etcd
 def test_what_was_acknowledged_is_there_after_a_kill_and_after_a_stop() -> None:
     with etcd() as cluster:
@@ -49,6 +53,7 @@ def test_what_was_acknowledged_is_there_after_a_kill_and_after_a_stop() -> None:
             assert answered(member, *GET)["count"] == 1
 
 
+@pytest.mark.long
 @needs_etcd
 def test_a_paused_member_answers_when_it_is_resumed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr("os.waitid", raising=False)  # as on macOS before Python 3.13
@@ -61,6 +66,7 @@ def test_a_paused_member_answers_when_it_is_resumed(monkeypatch: pytest.MonkeyPa
         assert answered(member, *PUT)["header"] == {"revision": 2}
 
 
+@pytest.mark.long
 @needs_etcd
 def test_the_callers_options_are_not_passed_on(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """With a configuration file a server ignores its command line."""
@@ -84,6 +90,7 @@ def test_one_variable_is_passed_on(monkeypatch: pytest.MonkeyPatch) -> None:
     assert environment().keys() == os.environ.keys() - set(options)
 
 
+@pytest.mark.long
 @needs_etcd
 def test_nothing_is_left(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
@@ -103,6 +110,7 @@ def fail_while_it_is_paused(cluster: Cluster, folder: Path) -> None:
     raise ZeroDivisionError
 
 
+@pytest.mark.long
 def test_what_does_not_start_is_told_with_its_last_words(tmp_path: Path) -> None:
     fake = tmp_path / "etcd"
     fake.write_text('#!/bin/sh\n[ "$1" = --version ] && echo "etcd Version: 3.6.0" && exit 0\necho "no more disk"\nexit 1\n')
@@ -119,6 +127,7 @@ def test_what_does_not_start_is_told_with_its_last_words(tmp_path: Path) -> None
 # ---- the client
 
 
+@pytest.mark.long
 @needs_etcd
 def test_a_refusal_has_code_and_message() -> None:
     with etcd() as cluster, cluster.members[0].client() as client:
@@ -128,6 +137,7 @@ def test_a_refusal_has_code_and_message() -> None:
         assert client.status().version == cluster.version
 
 
+@pytest.mark.long
 @needs_etcd
 def test_a_stream_takes_requests_while_it_answers() -> None:
     with etcd() as cluster, cluster.members[0].client() as client, client.watch() as stream:

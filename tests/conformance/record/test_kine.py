@@ -16,6 +16,9 @@ from kubeproof.conformance.record.etcd.record import Plan
 from kubeproof.conformance.run.limits import Limits
 from tests.timing import wait_until
 
+pytestmark = pytest.mark.xdist_group("processes")
+
+
 KINE = shutil.which("kine")
 
 
@@ -42,6 +45,7 @@ def _wait_for(address: str) -> None:
     wait_until(is_listening)
 
 
+@pytest.mark.long
 @pytest.mark.skipif(KINE is None, reason="no kine is installed")
 def test_a_recording_of_kine(address: str, tmp_path: Path) -> None:
     path = str(tmp_path / "kine.ndjson")

@@ -24,6 +24,9 @@ from kubeproof.conformance.run.limits import Limits
 from tests.conformance.record.etcd import BINARY, IMPATIENT, needs_etcd
 from tests.timing import TIMEOUT_S
 
+pytestmark = pytest.mark.xdist_group("processes")
+
+
 KUBEPROOF = Path(sys.executable).with_name("kubeproof")
 
 
@@ -38,6 +41,7 @@ def url() -> Iterator[str]:
         process.communicate(timeout=TIMEOUT_S)
 
 
+@pytest.mark.long
 def test_a_store_that_others_use(url: str, tmp_path: Path) -> None:
     paths = [str(tmp_path / f"{number}.ndjson") for number in range(2)]
 
@@ -83,6 +87,7 @@ def test_credentials_that_cannot_be_used(endpoint: str, security: Security, prob
         record_running(endpoint, Plan(), str(tmp_path / "run"), security)
 
 
+@pytest.mark.long
 @needs_etcd
 @pytest.mark.skipif(not shutil.which("etcdctl"), reason="no etcdctl is installed")
 def test_users(tmp_path: Path) -> None:

@@ -27,6 +27,9 @@ from kubeproof.impl.store import Version
 from tests.conformance.record.etcd import BINARY, needs_etcd
 from tests.timing import TIMEOUT_S, wait_until
 
+pytestmark = pytest.mark.xdist_group("processes")
+
+
 KUBEPROOF = Path(sys.executable).parent / "kubeproof"
 
 
@@ -44,12 +47,14 @@ def verdict(path: Path, lines: list[str]) -> Verdict:
     return check_file(str(path), None, Limits()).verdict
 
 
+@pytest.mark.long
 @needs_etcd
 def test_recorded_answers_hold(answers: list[str], tmp_path: Path) -> None:
     assert len(answers) == 301
     assert verdict(tmp_path / "answers.ndjson", answers) is Verdict.HOLDS
 
 
+@pytest.mark.long
 @needs_etcd
 def test_an_altered_answer_is_violated(answers: list[str], tmp_path: Path) -> None:
     place = next(place for place, line in enumerate(answers) if '"op":"Put"' in line and '"resp"' in line)
@@ -59,6 +64,7 @@ def test_an_altered_answer_is_violated(answers: list[str], tmp_path: Path) -> No
     assert verdict(tmp_path / "altered.ndjson", altered) is Verdict.VIOLATED
 
 
+@pytest.mark.long
 @needs_etcd
 def test_answers_of_a_server_that_was_in_use_are_invalid(tmp_path: Path) -> None:
     assert BINARY is not None
@@ -72,6 +78,7 @@ def test_answers_of_a_server_that_was_in_use_are_invalid(tmp_path: Path) -> None
     assert verdict(tmp_path / "late.ndjson", [json.dumps(line) + "\n" for line in lines]) is Verdict.INVALID
 
 
+@pytest.mark.long
 @needs_etcd
 def test_a_run_of_three_members_under_faults(tmp_path: Path) -> None:
     assert BINARY is not None
@@ -157,6 +164,7 @@ def test_a_run_without_operations_cannot_be_judged(tmp_path: Path) -> None:
     assert "expected a history of at least one operation" in result.message
 
 
+@pytest.mark.long
 @needs_etcd
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_an_interrupted_recording_leaves_whole_lines_and_nothing_else(number: signal.Signals, tmp_path: Path) -> None:
@@ -166,6 +174,7 @@ def test_an_interrupted_recording_leaves_whole_lines_and_nothing_else(number: si
     assert len(list(RunReader[Event](str(out)))) == content.count(b"\n") - 1 > 10
 
 
+@pytest.mark.long
 @needs_etcd
 def test_interrupted_answers_are_judged(tmp_path: Path) -> None:
     out = interrupted(tmp_path, signal.SIGTERM, "--format", "etcd-answers")
@@ -209,6 +218,7 @@ def has_process(argument: str) -> bool:
     return any(argument in path.read_text(errors="replace") for path in Path("/proc").glob("[0-9]*/cmdline") if path.exists())
 
 
+@pytest.mark.long
 def test_without_etcd_one_line_tells_how_to_get_it(tmp_path: Path) -> None:
     command = list(map(str, (KUBEPROOF, "record", "etcd", "--out", tmp_path / "run.ndjson")))
     done = subprocess.run(command, env=os.environ | {"PATH": ""}, capture_output=True, text=True, check=False)

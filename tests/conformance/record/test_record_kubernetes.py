@@ -44,6 +44,7 @@ def story(path: Path, *lines: dict[str, Any]) -> str:
     return str(path)
 
 
+@pytest.mark.long
 def test_the_reference_answers_as_the_reference(server: Server, tmp_path: Path) -> None:
     before, out = namespaces(server), tmp_path / "out"
     record(str(server.kubeconfig), EVERYDAY, str(out))
@@ -59,6 +60,7 @@ def test_the_reference_answers_as_the_reference(server: Server, tmp_path: Path) 
     assert (result.verdict, result.details["field"]) == (Verdict.VIOLATED, "answer.data.x")
 
 
+@pytest.mark.long
 def test_an_interrupted_recording_deletes_what_it_has_created(server: Server, tmp_path: Path) -> None:
     before, out = namespaces(server), tmp_path / "out"
     endless = {"method": "GET", "path": "/api/v1/namespaces/story/configmaps?watch=1&timeoutSeconds=50"}
@@ -114,6 +116,7 @@ def test_numbers() -> None:
     assert (table["rows"], table["metadata"]) == ([{"cells": ["<ip 1>", "80:<port 1>/TCP"]}], {"resourceVersion": "v2+"})
 
 
+@pytest.mark.long
 def test_watches_are_recorded_and_judged(server: Server, tmp_path: Path) -> None:
     out = tmp_path / "recorded"
     with subprocess.Popen(

@@ -87,6 +87,7 @@ def test_a_server_that_has_restarted_may_deny_a_request(tmp_path: Path) -> None:
     assert followed(tmp_path, listing, sending(), lambda it: it.reject(403)) == ["list ", *["watch 10"] * 3]
 
 
+@pytest.mark.long
 def test_the_client_waits_as_long_as_the_server_asks(tmp_path: Path) -> None:
     begun = time.monotonic()
     assert followed(tmp_path, lambda it: it.reject(429, Retry_After="1")) == ["list ", "list "]

@@ -33,6 +33,7 @@ def programs(tmp_path_factory: pytest.TempPathFactory) -> Programs:
     return cache(lambda library: build(library, tmp_path_factory.mktemp(library)))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("library", [case(library) for library in COMPILERS])
 def test_sound_runs_hold(library: str, programs: Programs, tmp_path: Path) -> None:
     runs = list(fault_runs(programs(library), tmp_path / "traces", range(1, 9)))
@@ -44,6 +45,7 @@ def test_sound_runs_hold(library: str, programs: Programs, tmp_path: Path) -> No
 
 
 # openraft asks the state machine for its applied index, so nothing can be replayed into it.
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("library", "misuse"),
     [
@@ -58,6 +60,7 @@ def test_a_misuse_is_violated(library: str, misuse: str, programs: Programs, tmp
     assert MISUSES[misuse] in {run.checked.property for run in runs}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("library", [case("hashicorp-raft")])
 def test_the_findings_are_reproduced_without_the_recorder(library: str, programs: Programs) -> None:
     done = subprocess.run([programs(library)[0], "-test.v"], capture_output=True, text=True, timeout=TIMEOUT_S)

@@ -69,6 +69,7 @@ def small(name: str) -> tuple[Model, tuple[Transition, ...]]:
     return explored(*SMALL[name])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", SMALL)
 def test_invariants_hold_in_every_state(name: str) -> None:
     mapping = map_of(name)
@@ -77,6 +78,7 @@ def test_invariants_hold_in_every_state(name: str) -> None:
     assert (held.states > 100, held.invariants) == (True, len(states))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", BIG)
 @pytest.mark.parametrize("seed", sample(range(3), [0]))
 def test_invariants_hold_along_random_runs(name: str, seed: int) -> None:

@@ -20,6 +20,9 @@ from kubeproof.conformance.run.verdict import InvalidInput, Result, Verdict
 from kubeproof.conformance.schedule.placement import place
 from tests.conformance.systems.kubernetes.manifests.incidents import shops
 
+pytestmark = pytest.mark.long
+
+
 playwright = pytest.importorskip("playwright.sync_api")
 ROOT = Path(__file__).parents[3]
 EXAMPLES = ROOT / "conformance/cli/examples"

@@ -10,7 +10,7 @@ import pytest
 
 from kubeproof.conformance.run.cache import cache_folder
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="other systems have other folders")
+pytestmark = [pytest.mark.fast, pytest.mark.skipif(sys.platform != "linux", reason="other systems have other folders")]
 
 
 def test_it_is_in_the_home_directory_or_where_xdg_says(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:

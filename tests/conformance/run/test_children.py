@@ -11,6 +11,9 @@ import pytest
 
 from tests.timing import TIMEOUT_S
 
+pytestmark = pytest.mark.fast
+
+
 WORKERS = """
 from kubeproof.conformance.workers.processes import Processes
 

@@ -16,6 +16,8 @@ import pytest
 from kubeproof.conformance.run.files import replacing
 from kubeproof.conformance.run.verdict import InvalidInput
 
+pytestmark = pytest.mark.fast
+
 
 def test_the_old_content_stays_until_the_new_one_is_complete(tmp_path: Path) -> None:
     path = tmp_path / "out"

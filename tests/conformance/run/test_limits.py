@@ -9,6 +9,9 @@ import pytest
 
 from kubeproof.conformance.run.limits import available_processors
 
+pytestmark = pytest.mark.fast
+
+
 V1 = "5:memory:/a\n4:cpu,cpuacct:/a/b\n0::/"
 
 

@@ -13,6 +13,8 @@ import pytest
 
 from kubeproof.conformance.run import compiling
 
+pytestmark = pytest.mark.fast
+
 
 def test_a_new_installation_finds_the_machine_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(compiling, "IS_CHECKOUT", False)

@@ -20,6 +20,9 @@ from kubeproof.conformance.run.ndjson import LineDecoder, read_blocks
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.timing import TIMEOUT_S, count_lines, expire_after
 
+pytestmark = pytest.mark.fast
+
+
 TEXT = b'{"number":1}\n{"number":2}\n' * 300
 
 
@@ -92,6 +95,7 @@ def test_a_line_without_end_is_refused_with_its_number(tmp_path: Path) -> None:
     assert problem(tmp_path, b"a\nb\n" + b"x" * 1000).endswith("file:3: expected lines of at most 256 bytes")
 
 
+@pytest.mark.long
 def test_a_gzip_bomb_takes_no_memory(tmp_path: Path) -> None:
     data = gzip.compress(bytes(1 << 28), 1)
     tracemalloc.start()

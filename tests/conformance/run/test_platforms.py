@@ -5,7 +5,12 @@ from __future__ import annotations
 import subprocess
 import sys
 
+import pytest
+
 from kubeproof.conformance.run.platforms import UNSUPPORTED
+
+pytestmark = pytest.mark.fast
+
 
 WITHOUT_POSIX = "import sys; sys.modules.update(resource=None, fcntl=None); "
 
@@ -16,6 +21,7 @@ def test_the_command_names_the_supported_systems():
     assert (done.returncode, done.stderr) == (3, UNSUPPORTED + "\n")
 
 
+@pytest.mark.long
 def test_the_plugin_fails_only_the_tests_that_use_it(tmp_path):
     (tmp_path / "test_own.py").write_text("def test_other(): pass\ndef test_trace(kubeproof_recording): pass\n")
     script = WITHOUT_POSIX + "import pytest; pytest.main(['-q'])"

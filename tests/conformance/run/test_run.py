@@ -17,6 +17,9 @@ from kubeproof.conformance.systems.raft.simulation import simulate
 from kubeproof.conformance.systems.raft.trace import raft_events
 from tests.conformance.systems.raft.trace.samples import HEADER, ROOT, START, run_lines
 
+pytestmark = pytest.mark.fast
+
+
 FAULTS = ("crash", "partition", "membership", "compaction")
 
 
@@ -190,6 +193,7 @@ def test_reading_streams() -> None:
     assert given == 2
 
 
+@pytest.mark.long
 def test_memory_does_not_grow_with_the_file(tmp_path: Path) -> None:
     path = tmp_path / "run.ndjson"
     with path.open("wb") as file:

@@ -13,6 +13,9 @@ import pytest
 
 from kubeproof.conformance.run.terminal import escape, escape_standard_streams
 
+pytestmark = pytest.mark.fast
+
+
 COMMANDS = re.compile(r"^\s*::|##\w*\[|[\x1b\r\x07\x9b\u202e]", re.MULTILINE)
 LOUD = [
     "::error::x",
@@ -46,6 +49,7 @@ def test_ordinary_and_trusted_text_stays(capsys):
     assert capsys.readouterr().out == text
 
 
+@pytest.mark.long
 def test_only_annotations_are_commands(tmp_path):
     name = "::warning::a\n::error::##[group]\x1b[2J"
     (tmp_path / "fail.sh").write_text("printf '::add-mask::x ##[error] \\033[2J' >&2; exit 1")

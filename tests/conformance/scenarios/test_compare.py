@@ -13,7 +13,7 @@ from kubeproof.conformance.scenarios.compare import compare, compare_at_random
 from tests.conformance.nodes.go import NODE, needed
 from tests.timing import expire_after
 
-pytestmark = needed
+pytestmark = [pytest.mark.long, needed]
 
 EQUAL = {
     "raft-elections": (130_725, 3_153),

@@ -155,6 +155,7 @@ def test_only_without_dropped_steps_something_cannot_happen() -> None:
     assert by_itself.details["observable"][0]["sentence"] == "In no explored state is it true that it is five."
 
 
+@pytest.mark.long
 def test_a_resumed_search_counts_the_same(tmp_path: Path) -> None:
     def stop(exploration: Any) -> None:
         if exploration.statistics.depth == 5:
@@ -260,6 +261,7 @@ def by_library(keep_steps: bool) -> str:
     return kubeproof.explore("counter.py", keep_steps=keep_steps).verdict.value
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("run", [by_command, by_verify, by_library])
 def test_steps_are_kept_only_on_request(run: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(known_steps, "WORTH_KEEPING", 1)

@@ -68,6 +68,7 @@ def test_a_collector_that_waits_for_deletions_leaves_garbage():
     assert check_goal(model, COLLECTED).lasso
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("cluster", "ignored"), [("freed-node", "pods"), ("added-node", "nodes")])
 def test_a_lost_wake_up_of_the_scheduler_leaves_a_pod_pending(monkeypatch, cluster, ignored):
     monkeypatch.setattr("kubeproof.impl.scheduler.scheduler.matters", lambda change: change.resource != ignored)
@@ -76,6 +77,7 @@ def test_a_lost_wake_up_of_the_scheduler_leaves_a_pod_pending(monkeypatch, clust
     assert "reject_pod.fits_nowhere" in result.details["refines"]["scheduling"]["refused_by"]
 
 
+@pytest.mark.long
 def test_ignored_events_of_pods_lead_to_a_dead_end_that_can_be_replayed():
     result = explore_cluster("rejected-pod", "pod_events_ignored")
     assert (result.verdict, result.property) == (Verdict.VIOLATED, KEPT)
@@ -91,6 +93,7 @@ def test_ignored_events_of_pods_lead_to_a_dead_end_that_can_be_replayed():
     assert replay(str(path), Limits()).details["field"] == "property"
 
 
+@pytest.mark.long
 def test_a_dropped_requeue_misses_the_goal(monkeypatch):
     monkeypatch.setattr(WorkQueue, "add_failed", lambda *_: None)
     result = explore_cluster("rejected-pod")
@@ -193,10 +196,12 @@ def test_a_scheduler_that_overlooks_a_node_leaves_a_pod_pending_after_a_failover
     assert check_goal(model_of("failover")(**settings), BOUND).lasso
 
 
+@pytest.mark.long
 def test_evictions_that_recur_only_while_a_request_never_arrives_are_no_fair_loop():
     assert check_goal(model_of("failover")(workload="replicaset", fault="node"), KEPT) == Outcome()
 
 
+@pytest.mark.long
 def test_a_stateful_set_that_skips_its_update_does_not_converge_after_a_failover(monkeypatch):
     settings = {"workload": "statefulset", "fault": "crash"}
     assert check_goal(model_of("failover")(**settings), CONVERGE) == Outcome()
@@ -204,16 +209,19 @@ def test_a_stateful_set_that_skips_its_update_does_not_converge_after_a_failover
     assert check_goal(model_of("failover")(**settings), CONVERGE).lasso
 
 
+@pytest.mark.long
 def test_a_stateful_set_that_ignores_the_events_of_pods_does_not_converge(monkeypatch):
     monkeypatch.setattr(import_module("kubeproof.impl.controllers.stateful_set"), "claimer_keys", lambda *_: no_keys)
     assert explore_cluster("deleted-ordinal", refines="stateful_set").property == CONVERGE
 
 
+@pytest.mark.long
 def test_a_script_that_ends_before_its_pods_start_neither_misses_nor_confirms_the_end_of_a_rollout():
     result = explore("scripted-recreating-walk", (), Limits(), How(refines=("surge",)))
     assert (result.verdict, result.details["not_judged"]["surge.rollout_ends"]) == (Verdict.HOLDS, NEVER_CALM)
 
 
+@pytest.mark.long
 def test_the_convergence_of_a_released_stateful_set_with_stale_claims_is_a_hazard():
     how = How(refines=("stateful_set",))
     details = explore("scripted-stale-claim", (), Limits(), how).details

@@ -99,6 +99,7 @@ def test_what_cannot_apply_to_a_node_is_rejected_by_name(tmp_path: Path, node: s
         explore(written(tmp_path, text), (), Limits(), How(node=node))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "settings"),
     [
@@ -128,6 +129,7 @@ def test_options_of_a_node_need_one(name: str, setting: str, problem: str) -> No
         explore(name, (setting,), Limits())
 
 
+@pytest.mark.long
 def test_counted_heartbeats_do_not_make_a_sound_node_stuck(tmp_path: Path, node: str) -> None:
     """`can_commit` presumes that heartbeats are sent, so they are not bounded where it is checked."""
     path = written(tmp_path, CLUSTER.replace("heartbeats: 2", "heartbeats: 1") + "options: {recovery: true}\n")

@@ -121,6 +121,7 @@ def test_kept_steps_are_those_of_the_file_as_it_is_now(tmp_path: Path) -> None:
     assert explored(path, how=keeping).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.long
 def test_a_search_is_resumed_unless_the_file_has_changed(tmp_path: Path) -> None:
     class Stop(Exception): ...
 
@@ -224,6 +225,7 @@ def test_what_is_no_python_file_is_rejected(name: str) -> None:
         explored(name)
 
 
+@pytest.mark.long
 def test_a_scenario_file_cannot_name_one(tmp_path: Path) -> None:
     witness = tmp_path / "imported"
     path = tmp_path / "evil.py"
@@ -242,6 +244,7 @@ def kubeproof(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([program, *arguments], env=os.environ, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
 
 
+@pytest.mark.long
 def test_several_are_explored_and_none_hides_another(tmp_path: Path) -> None:
     noisy = written(tmp_path, ("SERVER = 0", "SERVER = 0\nprint('hello')"))
     models = [str(LOCK), f"{LOCK}:exclusive", str(noisy)]
@@ -252,6 +255,7 @@ def test_several_are_explored_and_none_hides_another(tmp_path: Path) -> None:
     assert (done.returncode, "hello" in done.stderr) == (3, True)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "arguments", [("--node", "reference"), ("--checkpoint", "x", "register"), ("--walks", "3", "--exact")], ids=" ".join
 )

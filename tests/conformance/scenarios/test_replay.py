@@ -46,6 +46,7 @@ OF_EACH_SYSTEM = (
     "store-checkpoint-lost",
     "watch-event-duplicated",
 )
+INSTALLED = [name for name in OF_EACH_SYSTEM if not left_out(load(name))]
 OTHERS = [path.stem for path in shipped(BUGS) if path.stem not in OF_EACH_SYSTEM]
 
 
@@ -80,9 +81,10 @@ def counterexample(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callabl
         yield cache(lambda name: Path(str(explore(name, (), Limits()).details["counterexample"])))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [*OF_EACH_SYSTEM, *(pytest.param(name, marks=pytest.mark.slow) for name in OTHERS)])
 def test_counterexamples_happen_again(counterexample: Callable[[str], Path], name: str) -> None:
-    if name in OTHERS and (why := left_out(load(name))):
+    if why := left_out(load(name)):
         pytest.skip(why)
     path = counterexample(name)
     result = replay(str(path), Limits())
@@ -96,15 +98,16 @@ def test_counterexamples_happen_again(counterexample: Callable[[str], Path], nam
     ]
 
 
+@pytest.mark.long
 def test_counterexamples_happen_again_in_another_process(counterexample: Callable[[str], Path]) -> None:
     program = Path(sys.executable).with_name("kubeproof")
     for hash_seed in ("0", "4242"):
-        command = [str(program), "replay", "--json", *(str(counterexample(name)) for name in OF_EACH_SYSTEM)]
+        command = [str(program), "replay", "--json", *(str(counterexample(name)) for name in INSTALLED)]
         environment = os.environ | {"PYTHONHASHSEED": hash_seed}
         done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
         answers = [json.loads(line) for line in done.stdout.splitlines()]
-        assert [answer["verdict"] for answer in answers] == ["holds"] * len(OF_EACH_SYSTEM)
+        assert [answer["verdict"] for answer in answers] == ["holds"] * len(INSTALLED)
 
 
 def written(folder: Path, lines: list[bytes]) -> Result:
@@ -263,6 +266,7 @@ def test_the_same_words_with_other_numbers_are_found(tmp_path: Path, counterexam
     assert (result.verdict, "revision 7" in result.message) == (Verdict.VIOLATED, True)
 
 
+@pytest.mark.long
 @needs_recordings
 def test_counterexamples_of_earlier_versions_happen_again(monkeypatch: pytest.MonkeyPatch) -> None:
     with (STORED / "EXPECTED.tsv").open() as file:
@@ -368,6 +372,7 @@ def test_files_that_are_not_there_are_invalid(tmp_path: Path) -> None:
     assert replay(str(tmp_path), Limits()).verdict is Verdict.INVALID
 
 
+@pytest.mark.long
 def test_a_limit_is_unknown(tmp_path: Path) -> None:
     assert replay(str(GOOD), Limits(time_limit_s=0)).verdict is Verdict.UNKNOWN
     out = str(tmp_path / "run.ndjson")
@@ -395,10 +400,11 @@ def test_a_simulation_that_a_limit_stops_does_not_differ(tmp_path: Path) -> None
     assert 0 < int(str(result.details["events"])) < 6000
 
 
+@pytest.mark.long
 def test_hostile_runs_get_a_verdict(tmp_path: Path, counterexample: Callable[[str], Path]) -> None:
     draw = random.Random(7)
     sources = [LINES[:60], (ROOT / "traces" / "bad-vote-not-stored.ndjson").read_bytes().splitlines()]
-    sources += [path.read_bytes().splitlines() for path in map(counterexample, OF_EACH_SYSTEM)]
+    sources += [path.read_bytes().splitlines() for path in map(counterexample, INSTALLED)]
     for _ in range(300):
         lines = list(draw.choice(sources))
         at = draw.choice((0, draw.randrange(len(lines))))

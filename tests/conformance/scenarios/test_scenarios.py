@@ -29,7 +29,11 @@ def test_what_ships_comes_out_as_expected(path: Path, tmp_path: Path, monkeypatc
         assert len(list(run)) >= int(str(result.details["steps"]))
 
 
-@pytest.mark.parametrize("path", shipped(), ids=lambda path: path.stem)
+@pytest.mark.parametrize(
+    "path",
+    [pytest.param(path, marks=pytest.mark.long if path.stem == "backup-restore" else ()) for path in shipped()],
+    ids=lambda path: path.stem,
+)
 def test_every_pinned_count_is_right(path: Path) -> None:
     usual, smallest = load(path.stem).size, load(path.stem).smallest().size
     for pinned in load(path.stem).distinct:
@@ -116,6 +120,7 @@ NOT_REFINING = {
 """What holds, and is held against no specification, with the reason."""
 
 
+@pytest.mark.long
 def test_whatever_holds_refines_a_specification_that_speaks_of_it() -> None:
     holding = {path.stem: load(path.stem) for group in (QUICK, FULL) for path in shipped(group)}
     holding = {name: scenario for name, scenario in holding.items() if scenario.expected is Verdict.HOLDS}

@@ -24,12 +24,14 @@ def _evidence_goes_elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
 
 
+@pytest.mark.long
 def test_what_ships_says_whose_bug_it_is() -> None:
     for id_, scenario in bugs.load_bugs().items():
         assert bugs.reference(scenario), id_
         assert bugs.cause(scenario), id_
 
 
+@pytest.mark.long
 def test_the_reference_is_where_the_bug_is_declared() -> None:
     assert bugs.reference(bugs.load_bugs()["store-lone-tombstone"]) == "etcd#19179"
 
@@ -59,11 +61,13 @@ WITHOUT_A_ROW = {
 """Switches that no row turns on, with the reason."""
 
 
+@pytest.mark.long
 def test_all_other_switches_have_a_row() -> None:
     in_rows = {name for scenario in bugs.load_bugs().values() for name in scenario.bugs}
     assert known_bugs().keys() - in_rows == WITHOUT_A_ROW.keys()
 
 
+@pytest.mark.long
 def test_a_bug_is_found_and_its_control_is_silent() -> None:
     result = bugs.judge(TWICE, Limits())
     assert (result.verdict, result.kind, result.property, result.message) == (Verdict.HOLDS, "bug", "election_safety", "")
@@ -134,6 +138,7 @@ NOT_REFUSED = {
 """Bugs of which no specification is asked, with the reason."""
 
 
+@pytest.mark.long
 def test_all_other_bugs_take_steps_that_a_specification_refuses() -> None:
     """No specification has a map for the control plane."""
     others = {id_: each for id_, each in bugs.load_bugs().items() if each.system != "control-plane"}
@@ -154,6 +159,7 @@ def test_a_limit_while_its_steps_are_judged_is_unknown(monkeypatch: pytest.Monke
     assert (result.verdict, result.message) == (Verdict.UNKNOWN, "on: not checked by raft: too late")
 
 
+@pytest.mark.long
 def test_a_bug_that_is_refused_for_another_reason_is_no_pass() -> None:
     twice = bugs.load_bugs()[TWICE]
     assert twice.bug is not None
@@ -181,6 +187,7 @@ def test_a_bug_that_is_not_found_is_no_pass() -> None:
     assert result.message.startswith("on: expected a violation of reads_a_write, got holds")
 
 
+@pytest.mark.long
 def test_another_property_than_expected_is_no_pass() -> None:
     twice = bugs.load_bugs()[TWICE]
     result = bugs.judge_scenario(TWICE, msgspec.structs.replace(twice, property="log_matching"), Limits())
@@ -188,6 +195,7 @@ def test_another_property_than_expected_is_no_pass() -> None:
     assert "expected a violation of log_matching, got election_safety" in result.message
 
 
+@pytest.mark.long
 def test_a_control_that_proves_nothing_is_no_pass() -> None:
     """Nobody is elected in a control that must see a leader."""
     twice = bugs.load_bugs()[TWICE]

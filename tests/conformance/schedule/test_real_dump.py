@@ -9,6 +9,8 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
+import pytest
+
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.schedule.applying import change_of
 from kubeproof.conformance.schedule.installation import install
@@ -42,6 +44,7 @@ def decisive(pod):
     return [pod["spec"].get(name) for name in names], pod["spec"]["containers"][0]["resources"]
 
 
+@pytest.mark.long
 def test_pods_are_admitted_as_by_the_real_server(tmp_path):
     find(API_SERVER)
     saving = re.search(r"^kubectl (get -A -o json \S+) > cluster.json$", PAGE.read_text(), re.MULTILINE)[1]

@@ -206,6 +206,7 @@ def test_what_the_files_lack_is_named(tmp_path):
     assert result.message.endswith("(the files have no persistentvolumeclaims, persistentvolumes)")
 
 
+@pytest.mark.long
 @needs_recordings
 def test_pods_of_recorded_clusters():
     for path in GIVEN[::10]:

@@ -179,6 +179,7 @@ def test_a_server_side_apply_still_reads_the_last_applied_configuration(server):
     assert server.check().verdict == "holds"
 
 
+@pytest.mark.long
 def test_workloads_keep_their_rules_and_their_names_tell_no_value(tmp_path):
     names = []
     for value in ("CANARY", "CANARY2"):
@@ -312,6 +313,7 @@ def test_the_library_hides_values_too(tmp_path):
     assert not find_traces(cluster.run.read_bytes())
 
 
+@pytest.mark.long
 def test_the_run_of_several_masters_is_checked_and_replayed(tmp_path):
     file, codes = BytesIO(), []
     run = ConcealedRun(file)

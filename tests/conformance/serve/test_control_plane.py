@@ -72,6 +72,7 @@ def test_deployment() -> None:
     assert not cluster.items(REPLICA_SETS)
 
 
+@pytest.mark.long
 def test_rollout_keeps_its_limits() -> None:
     """25% of four pods: one more than wanted, and one not available."""
     cluster = Cluster()
@@ -208,6 +209,7 @@ def checked(path: Path, run: bytes) -> Result:
     return check_file(str(path), None, Limits())
 
 
+@pytest.mark.long
 def test_runs(tmp_path: Path) -> None:
     """The same seed gives the same Run. Its answers are those of the reference, until one is changed."""
     clusters = [Cluster(seed=seed) for seed in (1, 1, 2)]

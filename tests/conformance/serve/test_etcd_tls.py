@@ -50,6 +50,7 @@ def writes(channel: Any) -> bool:
             return False
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("options", "accepted"),
     [

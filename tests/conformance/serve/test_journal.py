@@ -118,6 +118,7 @@ def test_a_write_that_is_not_saved_is_never_visible(tmp_path: Path, monkeypatch:
     assert names(tmp_path) == ["saved"]
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="needs Linux")
 @pytest.mark.parametrize("option", ["--data", "--out"])
 def test_a_server_with_a_full_disk_exits(tmp_path: Path, option: str) -> None:

@@ -18,7 +18,7 @@ from tests.timing import TIMEOUT_S
 
 KUBECTL = shutil.which("kubectl")
 
-pytestmark = pytest.mark.skipif(KUBECTL is None, reason="no kubectl is installed")
+pytestmark = [pytest.mark.long, pytest.mark.skipif(KUBECTL is None, reason="no kubectl is installed")]
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
 

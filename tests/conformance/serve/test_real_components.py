@@ -19,6 +19,9 @@ from tests.conformance.serve.server import Cluster, served
 from tests.conformance.serve.test_etcd import served as served_etcd
 from tests.timing import wait_until
 
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("processes")]
+
+
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
 

@@ -22,6 +22,9 @@ from kubeproof.conformance.systems.kubernetes.answers.controllers.names import F
 from tests.conformance.serve.real_components import CONTROLLER_MANAGER, component, find
 from tests.conformance.serve.server import Cluster, served
 
+pytestmark = pytest.mark.xdist_group("processes")
+
+
 pytest.importorskip("uvicorn")
 pytest.importorskip("cryptography")
 
@@ -209,6 +212,7 @@ def _differences(ours: dict[str, Any], real: dict[str, Any]) -> Iterable[str]:
                 yield f"{step}, {name}: expected {expected}, got {seen}"
 
 
+@pytest.mark.long
 def test_same_state_as_with_the_real_controllers(tmp_path: Path) -> None:
     version = subprocess.run([find(CONTROLLER_MANAGER), "--version"], capture_output=True, text=True, check=True).stdout
     if " v1.36." not in version:

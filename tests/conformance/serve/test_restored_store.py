@@ -20,6 +20,9 @@ from tests.conformance.serve.real_components import CONTROLLER_MANAGER, componen
 from tests.conformance.serve.server import Cluster
 from tests.timing import TIMEOUT_S
 
+pytestmark = pytest.mark.xdist_group("processes")
+
+
 SERVER = Path(__file__).with_name("ending_server.py")
 LOST = 100
 """Writes that the backup lacks, besides that of the controller."""

@@ -103,6 +103,7 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     assert judged(name).judged > system_of(name).steps_min
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_every_action_is_used(system: str) -> None:
     used: Counter[str] = sum((judged(name).actions for name in SYSTEMS[system].covering), Counter())
@@ -134,6 +135,7 @@ def test_every_bug_is_refused_or_harmless() -> None:
     assert sorted((*REFUSED, *HARMLESS)) == named(BUGS)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", named(BUGS))
 def test_a_bug_is_refused_for_the_reason_that_its_scenario_gives(name: str) -> None:
     bug = load(name).bug

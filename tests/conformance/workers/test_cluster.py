@@ -66,6 +66,7 @@ def test_without_ray_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None
         cluster.Cluster("auto")
 
 
+@pytest.mark.long
 @needs_ray
 @pytest.mark.parametrize("address", ["127.0.0.1", "127.0.0.1:1", "127.0.0.1:99999", "local", ""])
 def test_an_address_without_a_cluster(address: str) -> None:
@@ -74,6 +75,7 @@ def test_an_address_without_a_cluster(address: str) -> None:
     assert done.stderr.startswith("Error: --ray: expected ")
 
 
+@pytest.mark.long
 @needs_ray
 @pytest.mark.parametrize(
     "arguments",
@@ -112,6 +114,7 @@ print(result.verdict, result.message)
 """
 
 
+@pytest.mark.long
 @needs_ray
 @pytest.mark.skipif(not Path("/proc").is_dir(), reason="needs Linux")
 def test_without_one_of_its_workers_a_search_is_unknown(ray: Ray) -> None:
@@ -119,6 +122,7 @@ def test_without_one_of_its_workers_a_search_is_unknown(ray: Ray) -> None:
     assert done.stdout.startswith("unknown a worker of the cluster was lost: "), done.stderr
 
 
+@pytest.mark.long
 @needs_ray
 def test_the_run_of_a_violation_comes_back(ray: Ray) -> None:
     done = ray.run("simulate", "raft", "--seed", 4, "--events", 500, "--bug", "vote_not_stored", "--faults", "crash", "--json")
@@ -126,6 +130,7 @@ def test_the_run_of_a_violation_comes_back(ray: Ray) -> None:
     assert commands.run(["replay", run]).returncode == 0
 
 
+@pytest.mark.long
 @needs_ray
 def test_a_lost_task_is_repeated_once(ray: Ray, tmp_path: Path) -> None:
     """Task 3 ends its process each time, task 5 only the first time."""

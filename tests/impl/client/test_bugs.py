@@ -13,6 +13,8 @@ from kubeproof.impl.client.view import Key, View, key_of
 from tests.impl.apiserver.client import MAPS
 from tests.impl.apiserver.servers import Servers
 
+pytestmark = pytest.mark.fast
+
 
 def look(_view: View, _memory: None, _key: Key, _now: float) -> Work:
     return

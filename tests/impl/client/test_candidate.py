@@ -4,10 +4,15 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
+
 from kubeproof.impl.apiserver.messages import Response
 from kubeproof.impl.client.candidate import DEFAULT, WRITES_S, Call, Candidate
 from kubeproof.impl.election import Options
 from tests.impl.apiserver.client import Client
+
+pytestmark = pytest.mark.fast
+
 
 LEASE = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/work"
 

@@ -4,7 +4,11 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from kubeproof.impl.client.events import SERIES_END_S, EventRecorder, Notice, reference
+
+pytestmark = pytest.mark.fast
 
 
 def test_repeated_events_are_one_series() -> None:

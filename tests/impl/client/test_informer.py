@@ -9,6 +9,8 @@ from kubeproof.impl.apiserver.messages import Request, Response
 from kubeproof.impl.client.informer import Informer, News
 from tests.impl.apiserver.client import MAPS, Client
 
+pytestmark = pytest.mark.fast
+
 
 class Seen:
     """An informer of ConfigMaps, and how its watches have begun."""

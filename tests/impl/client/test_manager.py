@@ -15,6 +15,9 @@ from kubeproof.impl.client.view import Key, View
 from kubeproof.impl.client.workers import Workers
 from tests.impl.apiserver.client import MAPS, Client, in_default
 
+pytestmark = pytest.mark.fast
+
+
 CONFIG_MAPS, SECRETS = Resource("/api/v1", "configmaps"), Resource("/api/v1", "secrets")
 COPIES = in_default("secrets")
 

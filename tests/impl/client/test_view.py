@@ -4,8 +4,13 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
+
 from kubeproof.impl.client.requests import PODS, Object
 from kubeproof.impl.client.view import View, by_controller, by_namespace, by_node, by_owner, key_of
+
+pytestmark = pytest.mark.fast
+
 
 INDEXES = (by_namespace, by_controller, by_owner, by_node)
 

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from kubeproof.impl.client.work_queue import DELAY_MAX_S, WorkQueue
+
+pytestmark = pytest.mark.fast
 
 
 def test_a_key_is_due_once() -> None:

@@ -12,6 +12,7 @@ from kubeproof.impl.sim.network import Network
 from kubeproof.impl.sim.world import World
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fault", ENVIRONMENT_FAULTS)
 def test_a_cluster_recovers_from_a_fault(fault: str) -> None:
     world = World(7)
@@ -38,6 +39,7 @@ def test_a_cluster_recovers_from_a_fault(fault: str) -> None:
     assert all(member.panic is None for member in cluster.members.values())
 
 
+@pytest.mark.long
 def test_membership_changes_of_every_kind_happen() -> None:
     world = World(3)
     network = Network(world)

@@ -80,6 +80,7 @@ def test_a_server_may_see_changes_late(cluster: Cluster) -> None:
     assert [event.object["metadata"]["name"] for event in watch.take("")][-1] == "a"
 
 
+@pytest.mark.long
 def test_a_server_that_is_late_follows_another_start_of_etcd(cluster: Cluster) -> None:
     cluster.servers[0].behind_s = 1.5
     ask(cluster, 1, create(MAPS, {"metadata": {"name": "a"}}))

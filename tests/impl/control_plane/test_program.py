@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from kubeproof.impl.client.process import Requests
 from kubeproof.impl.control_plane.api_server import Unobserved
 from kubeproof.impl.control_plane.cluster import Cluster, Options
@@ -10,6 +12,7 @@ from kubeproof.impl.control_plane.program import Component
 from kubeproof.impl.sim.world import World
 
 
+@pytest.mark.long
 def test_a_leader_that_is_restarted_releases_its_lease() -> None:
     cluster = Cluster(World(1), Options(masters=3, nodes=0), Unobserved())
     cluster.world.run(until_ms=10_000)

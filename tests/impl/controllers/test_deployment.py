@@ -73,6 +73,7 @@ def test_recreates_when_the_last_old_pod_is_gone() -> None:
     assert sizes(bench) == {"stays:1": 0, "app:2": 2}
 
 
+@pytest.mark.long
 def test_scales_in_proportion_during_a_rollout() -> None:
     bench = deployed(replicas=10, strategy={"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 3, "maxUnavailable": 2}})
     bench.patch("Deployment", "web", new_image("unready:2"))

@@ -187,6 +187,7 @@ def release(world: World) -> None:
     world.do("PATCH", f"{WIDGETS}/part", {"metadata": {"finalizers": None}}, **{"content-type": "application/merge-patch+json"})
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("policy", "held", "left", "maps"),
     [("Background", ["part"], [], []), ("Foreground", ["owner", "part"], [], []), ("Orphan", ["part"], ["part"], ["child"])],

@@ -98,6 +98,7 @@ class Walk:
             w.do(actor, what)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize(
     "settings",
@@ -127,6 +128,7 @@ def test_a_pause_breaks_it() -> None:
     assert any(finds_two_leaders(Walk(seed, pause=0.05)) for seed in range(9))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -139,6 +141,7 @@ def test_the_options_are_needed(settings: dict[str, Any]) -> None:
     assert any(finds_two_leaders(Walk(seed, **settings)) for seed in range(9))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("only_own", [True, False])
 def test_who_releases_whose_lease_even_with_pauses(only_own: bool) -> None:
     released = 0
@@ -150,6 +153,7 @@ def test_who_releases_whose_lease_even_with_pauses(only_own: bool) -> None:
     assert (released == 0) == only_own
 
 
+@pytest.mark.long
 def test_steps_are_total_and_time_adds_up() -> None:
     """On states of every kind: any event gives a step or None, and two ticks are the same as one of both lengths."""
     states: set[tuple[str, ElectorState]] = set()

@@ -32,11 +32,13 @@ OTHERS = (
 )
 
 
+@pytest.mark.long
 @given(ENTRY)
 def test_a_request_comes_back(entry: InternalRaftRequest) -> None:
     assert decode_request(encode(entry)) == entry
 
 
+@pytest.mark.long
 @given(VALUES)
 def test_a_value_comes_back_with_its_kind(value: object) -> None:
     assert repr(decode(encode(value))) == repr(value)
@@ -47,6 +49,7 @@ def test_other_messages_come_back(value: object) -> None:
     assert decode(encode(value)) == value
 
 
+@pytest.mark.long
 @given(ENTRY, st.data())
 def test_what_is_read_is_what_is_written(entry: InternalRaftRequest, data: st.DataObject) -> None:
     """An edited encoding is refused, or is that of another value: no two are of the same."""

@@ -229,6 +229,7 @@ ACTIONS = st.lists(
 )
 
 
+@pytest.mark.long
 @settings(suppress_health_check=[HealthCheck.too_slow], deadline=None, max_examples=40)
 @given(ACTIONS)
 def test_a_state_is_all_there_is(actions: list[str]) -> None:

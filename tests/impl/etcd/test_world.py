@@ -25,6 +25,7 @@ def lived(seed: int, size: int = 3, options: MemberOptions = OPTIONS) -> WorldCl
     return cluster
 
 
+@pytest.mark.long
 @settings(max_examples=5, deadline=None)
 @given(st.integers(0, 2**32), st.sampled_from((1, 3)))
 def test_members_are_equal_and_have_what_was_acknowledged(seed: int, size: int) -> None:

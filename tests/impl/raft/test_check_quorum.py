@@ -10,6 +10,8 @@ from kubeproof.impl.raft import ConfState, Message, MessageType, StateType
 from kubeproof.impl.raft.confchange import ConfChange, ConfChangeType
 from tests.impl.raft.network import ELECTION_TICK, Network, Node, cluster, make_node
 
+pytestmark = pytest.mark.fast
+
 
 def longest_timeout(election_tick: int) -> int:
     """Leaves time between the end of a lease and a follower's own campaign."""

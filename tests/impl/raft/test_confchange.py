@@ -29,6 +29,9 @@ from kubeproof.impl.raft.confchange import (
 from kubeproof.impl.raft.tracker import Inflights, Progress, ProgressTracker, TrackerConfig
 from kubeproof.impl.raft.types import ConfState, EntryType
 
+pytestmark = pytest.mark.fast
+
+
 AUTO = ConfChangeTransition.ConfChangeTransitionAuto
 IMPLICIT = ConfChangeTransition.ConfChangeTransitionJointImplicit
 EXPLICIT = ConfChangeTransition.ConfChangeTransitionJointExplicit
@@ -48,6 +51,7 @@ def after(before: Changer, membership: Membership) -> Changer:
     return Changer(before.tracker.with_config(*membership), before.last_index)
 
 
+@pytest.mark.long
 @given(st.frozensets(st.integers(min_value=2, max_value=6)), CHANGES, st.booleans())
 def test_simple_changes_come_to_the_same_as_a_joint_one(
     voters: frozenset[int], changes: list[ConfChangeSingle], auto: bool
@@ -63,6 +67,7 @@ def test_simple_changes_come_to_the_same_as_a_joint_one(
     assert {member: known.is_learner for member, known in left[1].items()} == expected
 
 
+@pytest.mark.long
 @given(CHANGES)
 def test_a_joint_change_keeps_the_former_voters_as_outgoing_half(changes: list[ConfChangeSingle]) -> None:
     before = changer((1, 2, 3))
@@ -91,12 +96,14 @@ def conf_states(draw: st.DrawFn) -> ConfState:
     )
 
 
+@pytest.mark.long
 @given(conf_states())
 def test_restore_round_trips(state: ConfState) -> None:
     tracker = ProgressTracker(10)
     assert tracker.with_config(*restore(Changer(tracker, 10), state)).conf_state() == state
 
 
+@pytest.mark.long
 @given(st.data())
 def test_a_refused_change_leaves_the_tracker_as_it_was(data: st.DataObject) -> None:
     before = after(c := changer((1, 2, 3)), c.enter_joint(False, conf_changes_from_string("l3 v4")))
@@ -236,6 +243,7 @@ def test_a_normal_entry_holds_no_conf_change() -> None:
         decode_conf_change(EntryType.EntryNormal, b"")
 
 
+@pytest.mark.long
 @given(st.lists(SINGLES, max_size=5).map(tuple))
 def test_short_form_round_trips(changes: tuple[ConfChangeSingle, ...]) -> None:
     assert conf_changes_from_string(conf_changes_to_string(changes)) == changes

@@ -20,6 +20,9 @@ from kubeproof.impl.raft.errors import RaftPanic
 from kubeproof.impl.raft.raft import Raft
 from tests.impl.raft.network import ELECTION_TICK, Network, Node, ack, cluster, entries_of, in_both_modes, make_node, node_in_role
 
+pytestmark = pytest.mark.fast
+
+
 FOLLOWER = StateType.StateFollower
 CANDIDATE = StateType.StateCandidate
 PRE_CANDIDATE = StateType.StatePreCandidate

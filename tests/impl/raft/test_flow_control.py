@@ -13,6 +13,9 @@ from kubeproof.impl.raft.errors import ErrProposalDropped
 from kubeproof.impl.raft.tracker import StateProbe, StateReplicate, StateSnapshot
 from tests.impl.raft.network import Node, ack, in_both_modes, make_node
 
+pytestmark = pytest.mark.fast
+
+
 MsgApp = MessageType.MsgApp
 FIVE = (1, 2, 3, 4, 5)  # so that one peer's acknowledgements commit nothing, news of which would be sent too
 

@@ -9,6 +9,9 @@ from kubeproof.impl.raft.confchange import ConfChange, ConfChangeType
 from kubeproof.impl.raft.errors import RaftPanic
 from tests.impl.raft.network import ELECTION_TICK, Network, ack, cluster, make_node
 
+pytestmark = pytest.mark.fast
+
+
 ADD = ConfChangeType.ConfChangeAddNode
 ADD_LEARNER = ConfChangeType.ConfChangeAddLearnerNode
 REMOVE = ConfChangeType.ConfChangeRemoveNode

@@ -13,6 +13,9 @@ from kubeproof.impl.raft.sizes import entries_size
 from kubeproof.impl.raft.types import NO_LIMIT
 from tests.impl.raft.network import entries_of, make_storage
 
+pytestmark = pytest.mark.fast
+
+
 SIZE = entries_size(entries_of((1,)))
 
 

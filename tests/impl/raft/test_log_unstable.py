@@ -11,6 +11,9 @@ from kubeproof.impl.raft.errors import RaftPanic
 from kubeproof.impl.raft.log_unstable import Unstable, UnstableState
 from tests.impl.raft.network import entries_of
 
+pytestmark = pytest.mark.fast
+
+
 SNAPSHOT = Snapshot(index=4, term=1)
 
 

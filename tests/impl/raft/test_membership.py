@@ -20,6 +20,9 @@ from kubeproof.impl.raft.confchange import (
 from kubeproof.impl.raft.errors import ErrProposalDropped, RaftPanic
 from tests.impl.raft.network import ELECTION_TICK, Network, Node, ack, cluster, make_node
 
+pytestmark = pytest.mark.fast
+
+
 AUTO = ConfChangeTransition.ConfChangeTransitionAuto
 IMPLICIT = ConfChangeTransition.ConfChangeTransitionJointImplicit
 EXPLICIT = ConfChangeTransition.ConfChangeTransitionJointExplicit

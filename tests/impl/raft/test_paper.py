@@ -10,6 +10,9 @@ import pytest
 from kubeproof.impl.raft import Entry, HardState, Message, MessageType, Snapshot, StateType
 from tests.impl.raft.network import ELECTION_TICK, Network, Node, ack, entries_of, make_node, node_in_role, vote
 
+pytestmark = pytest.mark.fast
+
+
 FOLLOWER = StateType.StateFollower
 CANDIDATE = StateType.StateCandidate
 LEADER = StateType.StateLeader
@@ -219,10 +222,12 @@ def test_candidate_election_timeout_randomized() -> None:
     election_timeouts_randomized(wait_as_candidate)
 
 
+@pytest.mark.long
 def test_followers_election_timeout_nonconflict() -> None:
     election_timeouts_nonconflict(wait_as_follower)
 
 
+@pytest.mark.long
 def test_candidates_election_timeout_nonconflict() -> None:
     election_timeouts_nonconflict(wait_as_candidate)
 

@@ -9,6 +9,8 @@ import pytest
 from kubeproof.impl.raft import HardState, MessageType, StateType
 from tests.impl.raft.network import Network, cluster, make_node
 
+pytestmark = pytest.mark.fast
+
 
 @pytest.mark.parametrize("candidates", [(1,), (3, 1)])
 def test_node_with_smaller_term_can_complete_election(candidates: tuple[int, ...]) -> None:

@@ -5,10 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from itertools import product
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from kubeproof.impl.raft.quorum import INFINITY, JointConfig, MajorityConfig, VoteResult
+
+pytestmark = pytest.mark.fast
+
 
 VOTERS = st.integers(min_value=1, max_value=9)
 CONFIGS = st.frozensets(VOTERS, max_size=7).map(MajorityConfig)
@@ -34,11 +38,13 @@ def outcome_by_definition(config: MajorityConfig, votes: dict[int, bool]) -> Vot
     return VoteResult.VoteLost if wins == {False} else VoteResult.VotePending
 
 
+@pytest.mark.long
 @given(CONFIGS, ACKED)
 def test_committed_index_is_what_a_majority_has_reached(config: MajorityConfig, acked: dict[int, int]) -> None:
     assert config.committed_index(acked.get) == committed_by_definition(config, acked.get)
 
 
+@pytest.mark.long
 @given(CONFIGS, CONFIGS, ACKED)
 def test_joint_committed_index_is_the_smaller_of_both_halves(
     incoming: MajorityConfig, outgoing: MajorityConfig, acked: dict[int, int]
@@ -48,6 +54,7 @@ def test_joint_committed_index_is_the_smaller_of_both_halves(
     assert JointConfig(outgoing, incoming).committed_index(acked.get) == min(halves)
 
 
+@pytest.mark.long
 @given(CONFIGS, VOTES)
 def test_vote_result_is_what_no_later_vote_can_change(config: MajorityConfig, votes: dict[int, bool]) -> None:
     assert config.vote_result(votes) == outcome_by_definition(config, votes)
@@ -62,6 +69,7 @@ def test_joint_vote_needs_both_halves_and_one_can_lose_it(
     assert JointConfig(incoming, outgoing).vote_result(votes) == expected
 
 
+@pytest.mark.long
 @given(CONFIGS, CONFIGS, VOTES)
 def test_two_winning_quorums_have_a_voter_in_common(
     incoming: MajorityConfig, outgoing: MajorityConfig, votes: dict[int, bool]

@@ -34,6 +34,9 @@ from kubeproof.impl.raft.errors import ErrProposalDropped, ErrStepLocalMsg, ErrS
 from kubeproof.impl.raft.types import LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD
 from tests.impl.raft.network import Node, cluster, in_both_modes, make_config, make_node, node_in_role
 
+pytestmark = pytest.mark.fast
+
+
 AUTO = ConfChangeTransition.ConfChangeTransitionAuto
 IMPLICIT = ConfChangeTransition.ConfChangeTransitionJointImplicit
 EXPLICIT = ConfChangeTransition.ConfChangeTransitionJointExplicit

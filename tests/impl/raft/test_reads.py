@@ -12,6 +12,9 @@ from kubeproof.impl.raft import ConfState, Entry, EntryType, HardState, Message,
 from kubeproof.impl.raft.types import Snapshot
 from tests.impl.raft.network import Network, Node, cluster, make_node, node_in_role
 
+pytestmark = pytest.mark.fast
+
+
 LEASE: dict[str, Any] = {"read_only_option": ReadOnlyOption.ReadOnlyLeaseBased, "check_quorum": True}
 
 

@@ -14,6 +14,9 @@ from kubeproof.impl.raft.sizes import entries_size
 from kubeproof.impl.raft.types import NO_LIMIT
 from tests.impl.raft.network import Node, cluster, in_both_modes, make_node, make_storage
 
+pytestmark = pytest.mark.fast
+
+
 BLOB = b"a" * 1000
 
 

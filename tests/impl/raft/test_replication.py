@@ -11,6 +11,9 @@ from kubeproof.impl.raft.errors import ErrProposalDropped
 from kubeproof.impl.raft.tracker import StateProbe, StateReplicate
 from tests.impl.raft.network import Node, ack, cluster, entries_of, in_both_modes, make_node, node_in_role
 
+pytestmark = pytest.mark.fast
+
+
 MsgApp = MessageType.MsgApp
 MsgAppResp = MessageType.MsgAppResp
 MsgHeartbeat = MessageType.MsgHeartbeat

@@ -12,6 +12,9 @@ from kubeproof.impl.raft.storage import MemoryStorage
 from kubeproof.impl.raft.tracker import Progress, ProgressStateType, StateProbe, StateReplicate, StateSnapshot
 from tests.impl.raft.network import ELECTION_TICK, Node, ack, cluster, in_both_modes, make_node, make_storage
 
+pytestmark = pytest.mark.fast
+
+
 TWO = ConfState(voters=(1, 2))
 THREE = ConfState(voters=(1, 2, 3))
 DEMOTED = ConfState(voters=(1, 2), learners=(3,))

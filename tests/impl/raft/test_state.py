@@ -40,6 +40,9 @@ from kubeproof.impl.raft.tracker.progress import ProgressState
 from kubeproof.impl.raft.types import EMPTY_HARD_STATE, LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD
 from tests.impl.raft.network import Node, ack, cluster, make_config, make_node, node_in_role, vote
 
+pytestmark = pytest.mark.fast
+
+
 # ---- canonical values
 
 
@@ -390,6 +393,7 @@ WALKS: dict[str, dict[str, Any]] = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("settings", WALKS.values(), ids=WALKS)
 @pytest.mark.parametrize("async_storage_writes", [False, True], ids=["sync", "async"])
 def test_a_restored_node_goes_on_as_the_original(settings: dict[str, Any], async_storage_writes: bool) -> None:

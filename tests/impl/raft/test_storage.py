@@ -11,6 +11,9 @@ from kubeproof.impl.raft.storage import StorageState
 from kubeproof.impl.raft.types import EMPTY_HARD_STATE, NO_LIMIT
 from tests.impl.raft.network import entries_of
 
+pytestmark = pytest.mark.fast
+
+
 MEMBERS = ConfState(voters=(1, 2, 3))
 
 

@@ -21,6 +21,8 @@ from kubeproof.impl.raft.tracker import (
 )
 from kubeproof.impl.raft.types import ConfState
 
+pytestmark = pytest.mark.fast
+
 
 def make_progress(
     match: int = 0,
@@ -46,6 +48,7 @@ class WindowModel:
         return len(self.messages) == self.size or (0 < self.max_bytes <= sum(size for _, size in self.messages))
 
 
+@pytest.mark.long
 @given(
     st.integers(min_value=0, max_value=5),
     st.integers(min_value=0, max_value=40),

@@ -13,6 +13,9 @@ from kubeproof.impl.raft.confchange import ConfChange, ConfChangeSingle, ConfCha
 from kubeproof.impl.raft.errors import ErrProposalDropped
 from tests.impl.raft.network import ELECTION_TICK, Network, Node, cluster, make_node, node_in_role, vote
 
+pytestmark = pytest.mark.fast
+
+
 ADD_LEARNER = ConfChangeType.ConfChangeAddLearnerNode
 REMOVE = ConfChangeType.ConfChangeRemoveNode
 

@@ -23,6 +23,7 @@ def prepared(pod, snapshot):
     return state
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("theme", ["pod affinity", "topology spread"])
 @settings(max_examples=40, deadline=None)
 @given(r=st.randoms(use_true_random=False))

@@ -9,6 +9,8 @@ import pytest
 from kubeproof.impl.sim.disk import Disk
 from kubeproof.impl.sim.world import World
 
+pytestmark = pytest.mark.fast
+
 
 def test_a_sync_makes_durable_what_was_written_before_it() -> None:
     world = World(1)

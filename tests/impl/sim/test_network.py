@@ -4,8 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from kubeproof.impl.sim.network import HeldNetwork, Network
 from kubeproof.impl.sim.world import World
+
+pytestmark = pytest.mark.fast
+
 
 COUNT = 200
 

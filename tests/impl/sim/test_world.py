@@ -7,6 +7,8 @@ import pytest
 from kubeproof.impl.sim.streams import Stream
 from kubeproof.impl.sim.world import World
 
+pytestmark = pytest.mark.fast
+
 
 def test_actions_run_in_order_of_time_then_of_scheduling() -> None:
     world = World(1)

@@ -111,6 +111,7 @@ def test_every_sync_point_of_a_script() -> None:
     assert crash_everywhere(list(SCRIPT)) >= 8
 
 
+@pytest.mark.long
 @given(st.lists(REQUEST.filter(needs_consensus), max_size=12))
 @settings(max_examples=60, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
 def test_every_sync_point_of_random_logs(log: list[Request]) -> None:

@@ -24,6 +24,7 @@ def added(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr(sorted_keys, "MANY", request.param)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("added")
 @settings(
     max_examples=200,

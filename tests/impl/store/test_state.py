@@ -127,6 +127,7 @@ def restored(server: Server) -> Server:
     return Server.restore(server.options, server.export(0), 0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("bug", sample([None, *KNOWN_BUGS], [None, *sorted(KNOWN_BUGS)[:3]]))
 @settings(max_examples=60, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
 @given(before=STEPS, after=STEPS)

@@ -201,6 +201,7 @@ def test_size_of_a_put_is_that_of_its_protobuf() -> None:
     assert entry_bytes(PutRequest(b"a", b"x" * 200, 5, True, False, True)) == 228
 
 
+@pytest.mark.long
 @settings(max_examples=200, deadline=None, derandomize=True)
 @given(REQUEST, st.integers(0, 200))
 def test_the_short_cut_for_puts_changes_nothing(request_: Request, limit: int) -> None:

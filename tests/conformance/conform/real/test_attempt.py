@@ -29,6 +29,7 @@ def take(client, folder, lines):
         return CHECKS[counterexample.violated](attempt.run())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("hazard", "settings", "finding"),
     [

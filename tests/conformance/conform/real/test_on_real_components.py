@@ -13,7 +13,10 @@ from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.run.verdict import InvalidInput
 from tests.conformance.conform.real.runs import bind_one_pod_twice, find_overcommitment, write_run
 
+pytestmark = pytest.mark.xdist_group("processes")
 
+
+@pytest.mark.long
 def test_a_run_is_confirmed_an_edited_one_is_refuted_and_sigterm_ends_all_processes(tmp_path):
     try:
         require_executables()

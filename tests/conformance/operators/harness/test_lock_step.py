@@ -89,12 +89,14 @@ def test_writes_have_their_actors() -> None:
     assert pickle.loads(pickle.dumps(record)) == record
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("wrapper", [(), ("sh", "-c", '"$@"; echo ended', "sh")], ids=["alone", "child of a shell"])
 def test_an_operator_that_computes_is_not_at_rest(wrapper: tuple[str, ...]) -> None:
     record = run(operator(command=(*wrapper, *COMMAND, "compute", "tick")), judge=Counts([2]), patience_s=0)
     assert record.ending.reason == "completed"
 
 
+@pytest.mark.long
 def test_without_the_states_of_threads(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(idleness, "probe", SamplingProbe)
     record = run(operator(), at("kill-after", "a-1"), judge=Counts([2]), patience_s=5)
@@ -109,6 +111,7 @@ def test_heartbeats_are_neither_unrest_nor_points() -> None:
     assert (patches[:2], any(patches[1:])) == ([True, False], False)
 
 
+@pytest.mark.long
 def test_a_hot_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(lock_step, "WRITES_MAX", 50)
     ending = run(operator("restless")).ending
@@ -123,6 +126,7 @@ def test_a_slow_loop(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (ending.reason, "objects still change" in ending.message) == ("no-convergence", True)
 
 
+@pytest.mark.long
 def test_orders_of_controllers_differ() -> None:
     with Harness(operator(steps=[Step("create", SERVICE)])) as harness:
         forward, reverse = (
@@ -132,6 +136,7 @@ def test_orders_of_controllers_differ() -> None:
     assert (len(actors[0]), actors[0]) == (2, actors[1][::-1])
 
 
+@pytest.mark.long
 def test_lost_pods_and_nodes_are_replaced() -> None:
     selection = {"metadata": {"labels": LABELS}}
     steps = [Step("create", DEPLOYMENT), Step("lose-pod", selection), Step("lose-node", selection | {"kind": "Pod"})]
@@ -158,6 +163,7 @@ def test_a_rejected_step(step: Step, problem: str) -> None:
     assert (ending.reason, problem in ending.message) == ("step-rejected", True), ending.message
 
 
+@pytest.mark.long
 def test_a_verb_that_only_the_recovery_needs_is_denied() -> None:
     rules = [{"apiGroups": ["", "demo.example"], "resources": ["configmaps", "widgets"], "verbs": ["list", "watch", "create"]}]
     named = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "own"}}
@@ -179,6 +185,7 @@ def test_an_unknown_service_account() -> None:
         Harness(operator(service_account="own"))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("faults", [(), (Fault("down", 1),)], ids=["up", "down"])
 def test_its_webhook_is_called(faults: tuple[Fault, ...]) -> None:
     record = run(operator("webhook={webhook_port}", setup=[WEBHOOKS]), *faults, judge=Counts([2]))

@@ -110,6 +110,7 @@ print(socket.if_nameindex()[0][1], os.getcwd())
     assert os.path.exists("/var/run/secrets") == before
 
 
+@pytest.mark.long
 @needs_namespaces
 def test_a_server_on_this_machine_is_reached_only_if_it_is_named(fake):
     script = f"print(dial('127.0.0.1', {fake}))"
@@ -126,6 +127,7 @@ def test_a_proxy_of_the_caller_is_no_way_out(fake, monkeypatch):
     assert printed(f"print(dial('127.0.0.1', {fake}), os.environ.get('https_proxy'))") == ["ConnectionRefusedError None"]
 
 
+@pytest.mark.long
 @needs_namespaces
 def test_names_of_pods_and_services_lead_to_their_stubs(fake):
     setup = [pod("db-0", hostname="db-0", subdomain="all"), pod("db-1", hostname="db-1", subdomain="all")]
@@ -147,6 +149,7 @@ def test_a_stub_that_exits_is_reported():
         printed("dial('db', 80)", setup=[service("db")], stubs=["db:80=sh -c 'echo no licence; exit 3'"])
 
 
+@pytest.mark.long
 @needs_namespaces
 def test_two_replicas_listen_on_the_same_port():
     tested = operator("elect", "port=8081", surroundings=Surroundings())
@@ -155,6 +158,7 @@ def test_two_replicas_listen_on_the_same_port():
     assert "replica 1, which is no longer leader, resumes" in [each.text for each in record.timeline]
 
 
+@pytest.mark.long
 @needs_namespaces
 @pytest.mark.parametrize(("arguments", "verdict"), [((), "holds"), (("adds-again",), "violated")])
 def test_an_operator_that_dials_its_pods(arguments, verdict, tmp_path):
@@ -171,6 +175,7 @@ def test_an_operator_that_dials_its_pods(arguments, verdict, tmp_path):
     assert not any("stub of a" in line for group in result.groups for line in group.log + group.writes)
 
 
+@pytest.mark.long
 def test_without_namespaces_it_runs_as_a_plain_process_and_says_what_is_lost(monkeypatch):
     def refuse(**_):
         raise OSError(errno.EPERM, "unshare: Operation not permitted")

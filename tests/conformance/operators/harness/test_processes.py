@@ -67,6 +67,7 @@ def test_an_operator_that_does_not_start(script: str, message: str, monkeypatch:
     assert (ending.reason, ending.message.endswith(message)) == ("no-start", True), ending.message
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("script", ["while :; do :; done", "yes"])
 def test_an_operator_that_is_never_idle(script: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(idleness, "CONCURRENT_S", 0)
@@ -98,6 +99,7 @@ def test_the_settings_of_go_are_only_defaults(
     assert (found["GOGC"], found["GOMAXPROCS"]) == (expected, "1")
 
 
+@pytest.mark.long
 def test_its_ports_are_recorded() -> None:
     record = run(operator(command=(*COMMAND, "port={port}")), judge=Counts([2]))
     assert ([address for address, _ in record.listeners], record.fixed_ports) == (["127.0.0.1"], ())
@@ -110,6 +112,7 @@ def test_children_and_daemons_end_with_the_test(monkeypatch: pytest.MonkeyPatch,
     assert (started.exists(), with_argument(str(started))) == (True, [])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=lambda each: each.name)
 def test_nothing_is_left_when_the_harness_is_ended(number: signal.Signals, tmp_path: Path) -> None:
     started = tmp_path / "started"

@@ -29,6 +29,7 @@ def before(kind: FaultKind, step: int, verb: str, resource: str, name: str = "*"
     return Fault(kind, step, Point(step, verb, resource, name, number), span=2 if kind == "next-step" else 1)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_bug", [True, False])
 def test_a_failed_read_is_taken_for_absence(has_bug: bool) -> None:
     tested = operator("careful", *["guesses"] * has_bug, steps=[CREATE, GROW])
@@ -62,6 +63,7 @@ def test_another_party_causes_a_conflict(has_bug: bool) -> None:
     assert ("status" not in record.states[1][WIDGET]) == has_bug
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("step", "verb", "reason"), [(0, "list", "completed"), (1, "get", "exit")])
 def test_an_exit_after_a_failed_read_is_allowed_only_at_the_start(step: int, verb: str, reason: str) -> None:
     fault = before("fail-read", step, verb, WIDGETS)
@@ -69,6 +71,7 @@ def test_an_exit_after_a_failed_read_is_allowed_only_at_the_start(step: int, ver
     assert (record.ending.reason, None in record.reached) == (reason, False)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_batch", [True, False])
 def test_held_events_arrive_singly_or_in_one_batch(is_batch: bool) -> None:
     """Only an operator that gets them singly acts on a Widget that is deleted again."""

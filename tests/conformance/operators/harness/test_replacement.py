@@ -127,6 +127,7 @@ def test_the_violation_of_a_former_leader_is_marked(plan):
     assert (bound[:2], record.violated_rules["capacity_is_kept"].involves_former_leader) == ([2, 1], True)
 
 
+@pytest.mark.long
 def test_the_cluster_goes_on_during_an_outage(plan):
     operator = plan(["job-controller"], [{"create": JOB}])
     plain = run(operator)

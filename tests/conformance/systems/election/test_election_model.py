@@ -169,6 +169,7 @@ def as_far_as_it_matters(state: GlobalState) -> GlobalState:
     return state._replace(locals=tuple(of_candidate(each) if isinstance(each, Candidate) else each for each in state.locals))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("depth", "settings"),
     [
@@ -311,6 +312,7 @@ def events_of(system: Election, number: int, state: Local) -> Iterator[Event]:
         yield from (TICK, SKIP)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -345,6 +347,7 @@ def test_renamed_candidates_take_renamed_steps(settings: dict[str, Any]) -> None
     assert judged > 200
 
 
+@pytest.mark.long
 def test_one_of_each_orbit_is_visited() -> None:
     every, one_of_each = explored(election.model(3)), explored(election.model(3, symmetry=True))
     assert every.statistics.distinct / 6 <= one_of_each.statistics.distinct < every.statistics.distinct / 4

@@ -131,6 +131,7 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     assert judged(name).judged == len(taken(name)[1]) > 300
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", RELEASES_FIRST)
 def test_a_release_before_the_end_of_the_context_is_all_that_is_refused(name: str) -> None:
     assert whys(refine(UNTIMED, *taken(name))) == {("elector_release", "context_has_ended")}
@@ -153,6 +154,7 @@ def test_all_other_scenarios_are_spoken_of() -> None:
     assert not any(ELECTION.leaves_out(load(name, ()).model()) for name in named("quick") if name not in LEFT_OUT)
 
 
+@pytest.mark.long
 def test_every_action_is_used() -> None:
     used: Counter[str] = sum((judged(name).actions for name in ("election-recovery", "pauses and releases")), Counter())
     released_first = refine(UNTIMED, *taken(RELEASES_FIRST[0])).actions
@@ -166,6 +168,7 @@ def test_every_bug_is_refused_or_harmless() -> None:
     assert sorted((*BUGS, *HARMLESS, "election-recovery-without-gate")) == sorted(named("bugs"))  # not judged
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("name", "expected"), BUGS.items(), ids=list(BUGS))
 def test_a_bug_is_a_step_that_no_action_allows(name: str, expected: tuple[str | None, str | Symbol]) -> None:
     assert expected in whys(refine(UNTIMED, *taken(name)))
@@ -185,6 +188,7 @@ def test_only_the_time_of_answers_is_assumed_of_the_world() -> None:
     assert spec.ANSWERS in spec.election.properties["one_guarded_leader"].assumes
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", REFINING)
 def test_answers_come_in_time_unless_somebody_is_paused(name: str) -> None:
     """At once, or before the request times out: no time passes else while one is under way."""

@@ -45,6 +45,7 @@ def component(model: Any, number: int = 0) -> MemberComponent:
     return model.system.members[number]
 
 
+@pytest.mark.long
 def test_states_are_whole_members() -> None:
     member = component(etcd.model(stepwise=1))
     states = {step.state for _, _, _, step in steps() if isinstance(step.state, Running)}

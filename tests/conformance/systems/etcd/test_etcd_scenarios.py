@@ -24,6 +24,7 @@ def test_scenarios_name_bugs_that_there_are() -> None:
     assert len(NAMES[BUGS]) >= 5
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "last"),
     [
@@ -48,6 +49,7 @@ def test_big_scenarios_can_be_made(name: str) -> None:
     assert list(successors(model, first_state(model)))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("bug", ["read_index_id_reused", "read_index_context_reused"])
 def test_either_half_of_the_bug_alone_shows_nothing(bug: str) -> None:
     """etcd and Raft have each mended their own (etcd#20418, raft#397)."""

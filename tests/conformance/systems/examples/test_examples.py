@@ -83,6 +83,7 @@ def test_with_lost_requests_clients_wait_for_ever() -> None:
     assert lossy.ends > without.ends
 
 
+@pytest.mark.long
 def test_tables_grow() -> None:
     exploration = explored(two_phase_commit.model(8))
     assert exploration.statistics.distinct == 1_745_408

@@ -19,6 +19,9 @@ from tests.conformance.histories.mutation import Edit, Legal, Lines, edits, outc
 from tests.conformance.histories.wing_gong import is_linearizable
 from tests.recorded import TESTDATA, needs_recordings
 
+pytestmark = pytest.mark.long
+
+
 GIVEN = TESTDATA / "histories"
 TYPES = "invoke", "ok", "fail", "info"
 FUNCTIONS = {"register": ("read", "write", "cas"), "log": ("get", "put", "append"), "transactions": ("txn",)}

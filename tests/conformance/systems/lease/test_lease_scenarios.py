@@ -50,6 +50,7 @@ def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> Non
     assert all(each in way for each in last)
 
 
+@pytest.mark.long
 def test_every_label_is_borne_somewhere_and_told() -> None:
     borne: Counter[str] = Counter()
     runs: tuple[dict[str, Any], ...] = (

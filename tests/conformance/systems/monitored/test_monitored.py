@@ -43,7 +43,7 @@ def planted(rule: str) -> Iterator[str]:
             function.__code__ = code
 
 
-@pytest.mark.parametrize("rule", [pytest.param(rule, marks=() if rule in OF_EACH_SUBJECT else pytest.mark.slow) for rule in ROWS])
+@pytest.mark.parametrize("rule", [pytest.param(rule, marks=() if rule in OF_EACH_SUBJECT else pytest.mark.long) for rule in ROWS])
 def test_the_rule_finds_its_mistake(rule: str) -> None:
     with planted(rule) as scenario:
         result = explore(scenario, (), Limits())

@@ -140,16 +140,19 @@ def is_in_question(name: str, step: Transition) -> bool:
     return name != "raft-append-response-without-term" or (isinstance(step[2], Event) and step[2].name == ANSWER)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", HARMLESS)
 def test_a_bug_that_breaks_nothing_here_is_allowed(name: str) -> None:
     assert judged(name).refused == []
 
 
+@pytest.mark.long
 def test_every_bug_is_refused_or_listed() -> None:
     judgeable = [name for name in named("bugs") if not MEMBERSHIP.leaves_out(scenario_of(name).model())]
     assert sorted([*BUGS, *HARMLESS]) == judgeable
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["raft-sent-before-written", "raft-vote-request-before-write"])
 def test_what_is_taken_up_behind_unwritten_promises_is_followed(name: str) -> None:
     """A member votes in a newer term, or hears of another leader of the term, before its own campaign is written."""
@@ -182,6 +185,7 @@ def test_only_the_existence_of_history_is_left_to_invariants() -> None:
     assert existence < set(spec.membership.properties)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["raft-membership", "raft-crash", "raft-asynchronous-writes", "raft-asynchronous-writes-full"])
 def test_all_invariants_hold_along_random_runs(name: str) -> None:
     model = scenario_of(name).model()

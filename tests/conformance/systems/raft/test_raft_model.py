@@ -25,6 +25,7 @@ from kubeproof.impl.raft.types import Message, MessageType, StateType
 CAMPAIGN, RESTART = Event("campaign"), Event("restart", costs="crashes")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "model",
     [
@@ -70,6 +71,7 @@ def inside(state: Local) -> bool:
     return isinstance(state, Running) and state.term <= 2 and len(state.log) <= 4
 
 
+@pytest.mark.long
 def test_bounds_and_budgets_are_kept() -> None:
     """Two terms begin with an entry each, and there is one proposal."""
     bounded = Property("inside", "Terms and logs are bounded.", inside)
@@ -171,6 +173,7 @@ def test_unknown_bugs_and_impossible_sizes_are_refused() -> None:
         raft.model(3, learners=2, spares=1)
 
 
+@pytest.mark.long
 def test_a_panic_is_a_state_of_its_own() -> None:
     model = raft.model(3, terms=2, proposals=1, heartbeats=1, messages=3, bugs=("commit_beyond_matched_prefix",))
     with pytest.raises(Broken) as broken:

@@ -114,6 +114,7 @@ def test_every_local_step_is_one_of_the_specification(name: str) -> None:
     assert found.judged >= len(members) > 500  # and the steps that lead to where the search begins
 
 
+@pytest.mark.long
 def test_every_scenario_is_judged_or_has_what_raft_leaves_out() -> None:
     left_out = {name: RAFT.leaves_out(model_of(name)) for name in named("quick")}
     assert {name: what for name, what in left_out.items() if what} == {name: [what] for name, what in LEFT_OUT.items()}
@@ -127,6 +128,7 @@ def test_every_action_is_used() -> None:
     assert set(spec.raft.actions) == set(used)
 
 
+@pytest.mark.long
 def test_late_grants_of_a_pre_vote_count() -> None:
     """That is why grants for the present term count in `campaign_after_pre_vote`, and what `no_disruption` allows for."""
 
@@ -144,17 +146,20 @@ def test_late_grants_of_a_pre_vote_count() -> None:
     assert any(map(is_late, taken("late pre-votes")[1]))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", sample(BUGS, BUGS.keys() - LARGE))
 def test_a_bug_is_a_step_that_no_action_allows(name: str) -> None:
     refused = [each.why for each in judged(name).refused]
     assert BUGS[name] in {(why.action, why.guard or why.symbol) for why in refused}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", HARMLESS)
 def test_a_bug_that_breaks_nothing_here_is_allowed(name: str) -> None:
     assert judged(name).refused == []
 
 
+@pytest.mark.long
 def test_every_bug_is_refused_or_listed() -> None:
     judgeable = [name for name in named("bugs") if not RAFT.leaves_out(model_of(name))]
     assert sorted([*BUGS, *HARMLESS]) == judgeable
@@ -299,6 +304,7 @@ MESSAGES: dict[MessageType, Set[Symbol]] = {
 """What is told without a reason, and what shows that."""
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("role", "change", "shows"), CHANGES.values(), ids=list(CHANGES))
 def test_a_planted_change_is_shown_by_its_relations_only(
     role: StateType, change: Callable[[Running], Running], shows: Set[Symbol]
@@ -332,6 +338,7 @@ def test_every_relation_that_changes_carries_weight() -> None:
 # ---- the command
 
 
+@pytest.mark.long
 def test_a_scenario_is_judged_on_demand() -> None:
     result = explore("raft-elections", [], Limits(), How(refines=("raft",)))
     assert result.verdict is Verdict.HOLDS
@@ -359,6 +366,7 @@ def test_nothing_to_judge_is_no_pass() -> None:
         refine(RAFT, taken("raft-crash")[0], [])
 
 
+@pytest.mark.long
 def test_a_step_that_no_action_allows_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     twice = taken("raft-vote-granted-twice")[1]
     monkeypatch.setattr(Exploration, "taken_steps", lambda _: iter(twice))

@@ -61,6 +61,7 @@ def taken(system: Any, component: int, state: Any, cause: Event | Message) -> tu
     return step.state, sorted(map(repr, step.sends))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("setup", ALIKE.values(), ids=list(ALIKE))
 def test_renaming_commutes_with_every_local_step(setup: Setup) -> None:
     built = model_of(setup)
@@ -86,6 +87,7 @@ def local_steps(built: Model) -> Iterable[tuple[Any, Taken]]:
                 locals_[each.component] = each.step.state
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("feature", FEATURES)
 def test_renaming_is_a_group_action(feature: str) -> None:
     """The identity changes nothing, and one renaming after the other is the two in one."""

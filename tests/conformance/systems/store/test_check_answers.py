@@ -342,6 +342,7 @@ def test_nothing_is_asked_of_a_dead_server(tmp_path: Path) -> None:
 # ---- recordings of real servers
 
 
+@pytest.mark.long
 @needs_recordings
 def test_recordings_of_real_servers() -> None:
     rows = [row.split("\t") for row in (GIVEN / "EXPECTED.tsv").read_text().splitlines()]

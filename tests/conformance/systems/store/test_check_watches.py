@@ -275,6 +275,7 @@ def test_given_recordings(name: str) -> None:
     assert check_file(str(GIVEN / "answers" / name), None, Limits()).verdict is Verdict.HOLDS
 
 
+@pytest.mark.long
 @ABSENT
 @pytest.mark.parametrize("name", SMALL)
 @pytest.mark.parametrize("nth", range(8))

@@ -56,6 +56,7 @@ def steps() -> tuple[Transition, ...]:
     return tuple(exploration.taken_steps())
 
 
+@pytest.mark.long
 def test_states_are_whole_servers() -> None:
     states = {step.state for _, _, _, step in steps() if isinstance(step.state, Member)}
     assert len(states) > 300

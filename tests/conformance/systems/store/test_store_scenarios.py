@@ -33,6 +33,7 @@ def test_a_bug_breaks_its_property(name: str) -> None:
     assert way
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "last"),
     [
@@ -48,6 +49,7 @@ def test_a_bug_comes_about_as_it_was_reported(name: str, last: list[str]) -> Non
     assert [action.name for action, _ in way][-len(last) :] == last
 
 
+@pytest.mark.long
 def test_every_label_is_borne_somewhere_and_told() -> None:
     borne: Counter[str] = Counter()
     runs: tuple[dict[str, Any], ...] = (

@@ -33,6 +33,7 @@ PUT = menu.PUT
 # ---- invariants, with all that was ever sent
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "settings"),
     [

@@ -23,6 +23,7 @@ def cases(path):
         return [json.loads(line) for line in lines]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("path", list_recorded(FILES), ids=lambda path: path.name)
 def test_recorded_decisions(path):
     for case in cases(path):

@@ -242,6 +242,7 @@ def test_how_a_leader_ends(tmp_path, end, verdict):
     assert saved(tmp_path, handover(*end), klog).verdict is verdict
 
 
+@pytest.mark.long
 def test_an_audit_log_tells_whether_both_have_written(tmp_path):
     (tmp_path / "audit.log").write_text(lines(SOUND))
     acquires, fails = (each.replace("kcm", "kube-scheduler") for each in (ACQUIRES, FAILS))
@@ -275,6 +276,7 @@ def test_every_violation_is_on_the_time_axis(tmp_path):
     assert "23:59:39 bind_once: pod shop/web is on n1, and then on n2" in "\n".join(incident_lines(result))
 
 
+@pytest.mark.long
 @needs_recordings
 def test_a_write_counts_although_another_request_has_returned_its_version():
     """Of the 100 accepted writes, one deletes a pod that a user has just deleted."""

@@ -213,6 +213,7 @@ def test_subfolders_are_read_and_their_other_files_skipped(tmp_path):
     assert check_file(str(tmp_path), None, Limits()).property == ID
 
 
+@pytest.mark.long
 @needs_recordings
 @pytest.mark.parametrize(("run", "verdict"), [("kcm_zombie", "violated"), ("kcm_kill", "holds")])
 @pytest.mark.parametrize("kept", ["", "leases"])

@@ -79,6 +79,7 @@ FORMS = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("data", FORMS.values(), ids=FORMS)
 def test_each_form_of_a_log(tmp_path, adopted, data):
     assert check_both_ways(save(tmp_path, data)).property == "one_active_leader"
@@ -107,6 +108,7 @@ DAMAGES = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("pack", [bytes, gzip.compress])
 @pytest.mark.parametrize(("text", "expected"), DAMAGES.values(), ids=DAMAGES)
 def test_damaged_logs(tmp_path, adopted, pack, text, expected):
@@ -137,6 +139,7 @@ def test_a_short_log_starts_no_worker(tmp_path, monkeypatch, pack):
     assert check_both_ways(save(tmp_path, pack(TEXT.encode()))).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("adopted")
 def test_a_worker_checks_by_itself(tmp_path):
     path = str(save(tmp_path, TEXT))
@@ -144,6 +147,7 @@ def test_a_worker_checks_by_itself(tmp_path):
     assert result.message == check_both_ways(path).message
 
 
+@pytest.mark.long
 @given(st.lists(st.sampled_from([0.1, 0.2, 0.4, 0.9, 1.0, 2.0, -0.1, -0.3]), max_size=30), st.integers(0, 30), st.integers(0, 30))
 @settings(derandomize=True, deadline=None)
 def test_a_journal_shows_the_same_clock(steps, piece_begins, restarts):
@@ -190,6 +194,7 @@ def test_the_time_limit_ends_the_workers(tmp_path, monkeypatch):
     assert [worker._process.exitcode for worker in workers] == [-signal.SIGTERM] * 2
 
 
+@pytest.mark.long
 @needs_recordings
 @pytest.mark.parametrize(
     "run", ["small", *[pytest.param(run, marks=pytest.mark.slow) for run in ("kcm_zombie", "edited_ok_audit_concatenated")]]

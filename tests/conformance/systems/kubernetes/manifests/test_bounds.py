@@ -60,6 +60,7 @@ def find_suspects(problem, event):
     return found and {*found.find_suspects()}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(200), range(8)))
 def test_bounds_clear_nothing_that_the_unreduced_search_finds(seed, monkeypatch):
     monkeypatch.setattr(bounds, "REPLICAS_MIN", 2)
@@ -81,6 +82,7 @@ def test_an_ordered_stateful_set_can_wait_for_a_zone_that_it_has_to_refill_first
     assert explore(problem, ["upgrade"], effort=100_000).outcomes[0].properties["pods_placed"] == verdict
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("kind", "rules", "budget", "expected"),
     [

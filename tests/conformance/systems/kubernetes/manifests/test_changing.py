@@ -141,6 +141,7 @@ def test_a_rejected_update_names_the_fields_and_the_remedy(tmp_path, old, new, s
         kubeproof.manifests(saved(tmp_path, [web(), new], "new.yaml"), deployed=saved(tmp_path, [web(), old]))
 
 
+@pytest.mark.long
 @pytest.mark.skipif(not shutil.which("helm"), reason="helm is not on the PATH")
 def test_a_rejected_update_of_a_chart_is_not_blamed_on_its_values(tmp_path):
     for name, size in (("old", "1Gi"), ("new", "2Gi")):
@@ -254,6 +255,7 @@ REQUIRED = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", REQUIRED)
 def test_a_pruned_object_stops_new_pods_and_leaves_those_that_run(change, name):
     thing, use, effect = deepcopy(REQUIRED[name])
@@ -378,6 +380,7 @@ def test_the_fix_for_a_change_says_what_to_keep(tmp_path, said):
     assert all(said in fix for fix in list_fixes(tmp_path, *KEPT[said]))
 
 
+@pytest.mark.long
 def test_fewer_replicas_are_not_blamed_for_the_outage_of_a_strategy(tmp_path):
     new = web("2")
     new["spec"]["strategy"] = {"type": "Recreate"}

@@ -221,6 +221,7 @@ def test_two_billion_replicas_are_unknown_at_once(kind: str) -> None:
     assert found.reasons == (f"the search of {kind} web did not finish ({kind} web has more than 10,000 pods)",)
 
 
+@pytest.mark.long
 def test_thousands_of_replicas_are_explored():
     quota = b.namespaced("ResourceQuota", "pods", hard={"pods": "1000000"})
     problem = Problem((*b.nodes(3), quota, b.workload("web", 5_000)))
@@ -283,6 +284,7 @@ def test_bad_events(text: str) -> None:
         parse_event(text)
 
 
+@pytest.mark.long
 @needs_recordings
 def test_cases_that_were_confirmed_on_the_real_components() -> None:
     for line in (DATA / "EXPECTED.tsv").read_text().splitlines()[1:]:

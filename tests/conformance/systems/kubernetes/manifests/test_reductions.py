@@ -64,6 +64,7 @@ def random_dependent_problem(random: Random) -> Problem:
     return Problem((*b.nodes(2, 2), b.priority_class("high", 9), *added, *rest))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(60), (0, 1, 3)))
 def test_reductions_change_no_finding_about_dependencies(seed: int) -> None:
     random, expected = Random(seed), None
@@ -73,6 +74,7 @@ def test_reductions_change_no_finding_about_dependencies(seed: int) -> None:
     assert findings(problem, event, ALL) == expected
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(150), range(12)))
 def test_reductions_change_no_finding(seed: int) -> None:
     random, expected = Random(seed), None
@@ -90,6 +92,7 @@ def share_a_service(objects: list[Json]) -> list[Json]:
     return [*objects, b.namespaced("Service", "ring", selector={"ring": "member"})]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", sample(range(80), (*range(6), 20)))
 def test_a_shared_service_is_decided_as_in_the_joint_search(seed: int) -> None:
     random, expected = Random(seed), None

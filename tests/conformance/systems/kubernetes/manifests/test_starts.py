@@ -35,6 +35,7 @@ def test_an_event_also_starts_from_the_minimum_of_an_autoscaler(least, verdict):
     assert all(each.is_at_minimum for each in found.counterexamples)
 
 
+@pytest.mark.long
 def test_a_violation_at_the_minimum_replays_and_is_fixed_by_a_higher_one(tmp_path):
     objects = [b.workload("web", 4), b.budget("web", minAvailable=2), b.autoscaler("web", 2, 5)]
     [result] = explored(tmp_path, objects, "--event", "drain", "--out", tmp_path)

@@ -76,6 +76,7 @@ def test_a_broken_webhook_rejects_its_own_rollback():
     assert not check(objects, "bad_rollout,undo")
 
 
+@pytest.mark.long
 def test_a_drain_waits_for_the_webhook_that_it_has_evicted():
     objects = [*b.nodes(1), *GATE[2:], b.workload("web", 1), webhook("gate", "CREATE", "pods/eviction")]
     said, _ = explain(objects, "drain", "drain_ends")
@@ -95,6 +96,7 @@ def test_clients_are_explored_with_the_webhook_and_apart_from_each_other():
     assert {tuple(each.name for each in group) for group in groups} == {("gate",), ("gate", "a"), ("gate", "b"), ("c",)}
 
 
+@pytest.mark.long
 def test_the_fix_exempts_the_namespace_of_the_webhook():
     said, fixes = explain([*GATE, webhook("gate")], "drain", "pods_placed")
     assert "a pod of Deployment gate is rejected: the webhook gate.example.com" in said

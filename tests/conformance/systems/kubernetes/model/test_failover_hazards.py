@@ -34,6 +34,7 @@ def _runs_in_a_temporary_folder(tmp_path, monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("hazard", CAUSES)
 def test_a_scenario_reaches_the_hazard_and_its_control_does_not(hazard):
     name = f"failover-{hazard.replace('_', '-')}"
@@ -53,6 +54,7 @@ def test_a_requeue_would_keep_a_statefulset_from_staying_short():
     assert not explored(workload="statefulset-claims", fault="none", fixes="retries_stale_claims").witnessed
 
 
+@pytest.mark.long
 def test_a_claim_survives_a_crash_unless_the_next_leader_goes_back_in_time():
     settings = {"workload": "statefulset-claims", "fault": "crash"}
     assert "deleted_claim" not in explored(**settings).witnessed

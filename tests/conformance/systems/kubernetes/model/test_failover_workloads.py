@@ -37,6 +37,7 @@ def explored(**settings: Any) -> WholeExploration:
     return exploration
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("guarantee", "bug", "settings"),
     [
@@ -82,6 +83,7 @@ def test_symmetry_changes_no_shortest_path(workload: str) -> None:
     assert found.statistics.distinct < plain.statistics.distinct
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -123,6 +125,7 @@ def test_reductions_lose_no_state_of_the_objects(settings: dict[str, Any], monke
     assert few < many
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [
@@ -183,6 +186,7 @@ def test_a_step_names_the_removal_that_follows_it() -> None:
     assert sentences(made, way)[-1].startswith(f"4. a user deletes pod web-1{removal}")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "settings",
     [

@@ -298,6 +298,7 @@ def histories(reconcile, changes, made=()):
     yield frozenset((path, each["metadata"]["name"]) for path in (MAPS, PODS) for each in serve("GET", path)[1]["items"])
 
 
+@pytest.mark.long
 def test_every_interleaving_with_the_user_is_explored():
     def reconcile(request):
         if request("POST", MAPS, named("once"))[0] == 201:

@@ -23,6 +23,7 @@ def test_no_name_stands_for_two_guarantees():
     assert [name for name, count in Counter(NAMES).items() if count > 1] == []
 
 
+@pytest.mark.long
 def test_some_command_prints_each_name():
     assert {*NAMES} - {check.name for check in find_checks()} == set()
 

@@ -50,7 +50,7 @@ def with_rule_alone(rule: str, script: str, monkeypatch: pytest.MonkeyPatch) -> 
 
 
 @pytest.mark.parametrize(
-    "rule", [pytest.param(rule, marks=() if rule in OF_EACH_KIND else pytest.mark.slow) for rule, *_ in ROWS]
+    "rule", [pytest.param(rule, marks=() if rule in OF_EACH_KIND else pytest.mark.long) for rule, *_ in ROWS]
 )
 def test_the_rule_finds_its_mistake(rule: str, plant: Plant, monkeypatch: pytest.MonkeyPatch) -> None:
     _, script, *mistake = row_of(rule)
@@ -59,6 +59,7 @@ def test_the_rule_finds_its_mistake(rule: str, plant: Plant, monkeypatch: pytest
     assert (result.verdict, result.property) == (Verdict.VIOLATED, rule)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("script", [name for name, make in SCRIPTS.items() if make().hazards])
 def test_the_hazards_of_a_script_occur_as_released_and_not_with_the_fixes(
     script: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -85,6 +86,7 @@ def test_each_rule_has_a_reason() -> None:
     assert [rule.id for rule in all_rules().values() if not rule.sentence or not rule.reason] == []
 
 
+@pytest.mark.long
 def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypatch: pytest.MonkeyPatch) -> None:
     listed = {rule.id for script in SCRIPTS.values() for rule in (*script().rules, *script().hazards)}
     unlisted = [(rule, row_of(rule)[1]) for rule in all_rules().keys() - listed]
@@ -93,6 +95,7 @@ def test_a_rule_that_no_script_lists_holds_in_the_script_of_its_mistake(monkeypa
             assert with_rule_alone(rule, script, context).verdict is Verdict.HOLDS, rule
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("rule", "specification", "reason"),
     [
@@ -110,6 +113,7 @@ def test_the_specification_rejects_the_mistake(rule: str, specification: str, re
     assert reason in result.details["refines"][specification]["refused_by"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("scenario", "mistake", "specification", "reason"),
     [
@@ -178,11 +182,13 @@ def test_a_counterexample_says_who_did_what_and_replays(plant: Plant) -> None:
     assert replay(result.details["counterexample"], Limits()).verdict is Verdict.HOLDS
 
 
+@pytest.mark.long
 def test_a_follower_that_commits_beyond_the_append_is_found(plant: Plant) -> None:
     plant("raft/log.py", "min(committed, last_new)", "min(committed, self.last_index())")
     assert explore("follower", (), Limits()).property == "committed_entries_match"
 
 
+@pytest.mark.long
 def test_a_follower_that_acknowledges_too_much_is_found(plant: Plant) -> None:
     plant("raft/log.py", "return last_new", "return self.last_index()")
     assert explore("follower", (), Limits()).property == "acknowledged_entries_match"

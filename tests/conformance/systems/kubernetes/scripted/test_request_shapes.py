@@ -114,10 +114,12 @@ def sent() -> set[Shape]:
     return {shape for shape in run_scripts([*scripts, rare_requests(), adoptions()]) if shape.sender not in DRIVERS}
 
 
+@pytest.mark.long
 def test_the_reference_sends_no_other_requests_than_the_release(sent: set[Shape]) -> None:
     assert describe(sent - OF_REFERENCE) == []
 
 
+@pytest.mark.long
 def test_the_reference_sends_all_requests_of_the_release(sent: set[Shape]) -> None:
     assert describe(OF_REFERENCE - sent) == []
 

@@ -19,6 +19,7 @@ from tests.conformance.systems.kubernetes.simulation.seeds import run
 QUICK = "renewals_not_observed", "failed_creations_stay_counted"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("row", [pytest.param(each, marks=() if each.bug in QUICK else pytest.mark.slow) for each in FOUND])
 def test_a_bug_is_found(row: Found) -> None:
     """With the bug a property is violated, and without it everything holds."""
@@ -31,6 +32,7 @@ def test_a_bug_is_found(row: Found) -> None:
     assert run(row, has_bug=False).verdict is Verdict.HOLDS
 
 
+@pytest.mark.long
 def test_a_violation_names_the_request_that_has_caused_it(tmp_path: Path) -> None:
     """This deletion takes effect before its request is logged."""
     out = str(tmp_path / "run.ndjson")

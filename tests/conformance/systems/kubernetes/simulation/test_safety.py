@@ -17,6 +17,7 @@ from kubeproof.impl.sim.world import World
 SLOW = "own_writes_awaited_briefly", "evicted_pods_forgotten", "ranges_of_unseen_nodes_free", "unseen_owners_missing"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("bug", ["own_writes_not_awaited", *[pytest.param(bug, marks=pytest.mark.slow) for bug in SLOW]])
 def test_simulate_and_check_find_a_bug_by_the_same_rule(bug, tmp_path):
     row, out = next(row for row in FOUND if row.bug == bug), str(tmp_path / "run.ndjson")

@@ -21,6 +21,7 @@ def run(seed: int, topology: str = "stacked", nodes: int = 10) -> Outcome:
     return run_into(plan_of(3, nodes, seed, ["all"], topology), Limits(), None)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("seed", "topology"), [pytest.param(16, "stacked", marks=pytest.mark.slow), (101, "external")])
 def test_clusters_are_safe_and_come_to_rest(seed: int, topology: str) -> None:
     outcome = run(seed, topology=topology, nodes=4)

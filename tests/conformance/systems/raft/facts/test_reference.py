@@ -38,6 +38,7 @@ def holds_by_the_paper(run: list[Event], options: dict[str, object] | None = Non
     return True
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", [*range(4), *(pytest.param(each, marks=pytest.mark.slow) for each in range(4, 40))])
 def test_sound_runs_hold(seed: int) -> None:
     plan = varied_plan(seed, 2500)
@@ -102,6 +103,7 @@ def edits(facts: list[Fact]) -> Iterator[tuple[str, int, list[Fact]]]:
                 yield "a lost log", at, [fact | {"entries": [], "commit": 0}]
 
 
+@pytest.mark.long
 def test_every_impossible_edit_is_detected() -> None:
     facts = sound()
     assert outcome([ORDERED, *facts]) == ("holds", "")
@@ -112,6 +114,7 @@ def test_every_impossible_edit_is_detected() -> None:
     assert len(kinds) == 12
 
 
+@pytest.mark.long
 def test_lines_in_another_order_are_never_a_violation() -> None:
     facts = sound()
     for at in range(len(facts) - 1):

@@ -143,6 +143,7 @@ def test_malformed_arguments_are_refused(line: str, column: int) -> None:
         parse(f"{line}\n----\n")
 
 
+@pytest.mark.long
 def test_deep_nesting_takes_no_time() -> None:
     depth = 200_000
     assert parse_line(f"cmd a={'(' * depth}{')' * depth}")[1][0].values == ("(" * (depth - 1) + ")" * (depth - 1),)
@@ -152,6 +153,7 @@ def test_deep_nesting_takes_no_time() -> None:
     assert len(parse_line("cmd" + " a" * depth)[1]) == depth
 
 
+@pytest.mark.long
 @given(st.text())
 def test_any_text_is_read_or_refused(text: str) -> None:
     try:

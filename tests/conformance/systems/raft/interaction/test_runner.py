@@ -285,6 +285,7 @@ COMMAND_LINES = st.sampled_from(
 )
 
 
+@pytest.mark.long
 @settings(suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow])
 @given(st.lists(COMMAND_LINES, max_size=12), st.integers(0, 400), st.binary(max_size=3))
 def test_mutilated_files_get_a_verdict(run: Run, commands: list[str], at: int, replacement: bytes) -> None:

@@ -859,6 +859,7 @@ def test_other_names_are_accepted(tmp_path: Path) -> None:
     assert_holds(tmp_path / "trace.ndjson", lines, len(lines))
 
 
+@pytest.mark.long
 def test_unknown_fields_are_accepted(tmp_path: Path) -> None:
     def extended(value: object) -> object:
         if isinstance(value, dict):
@@ -890,6 +891,7 @@ def test_lines_are_counted_with_other_records(tmp_path: Path) -> None:
 RECORDED = TESTDATA / "etcd-raft" / "traces"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("row", list_recorded(read_expected(RECORDED)), ids=lambda row: row[0])
 def test_recorded_traces(row: list[str]) -> None:
     name, verdict, broken, line = row[:4]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -33,6 +34,7 @@ def grown(growth: list[tuple[int, int, int, str]]) -> dict[Entries, Log]:
     return logs
 
 
+@pytest.mark.long
 @many
 @given(GROWTH)
 def test_equal_logs_are_equal_positions(growth: list[tuple[int, int, int, str]]) -> None:
@@ -43,6 +45,7 @@ def test_equal_logs_are_equal_positions(growth: list[tuple[int, int, int, str]])
         assert [log.at(index) for index in range(log.last + 1)] == [logs[entries[:index]] for index in range(len(entries) + 1)]
 
 
+@pytest.mark.long
 @many
 @given(GROWTH)
 def test_entries_are_read_back(growth: list[tuple[int, int, int, str]]) -> None:
@@ -51,6 +54,7 @@ def test_entries_are_read_back(growth: list[tuple[int, int, int, str]]) -> None:
         assert read == list(entries)
 
 
+@pytest.mark.long
 @many
 @given(GROWTH)
 def test_prefixes(growth: list[tuple[int, int, int, str]]) -> None:
@@ -64,6 +68,7 @@ def test_prefixes(growth: list[tuple[int, int, int, str]]) -> None:
             assert common_prefix(log, other) == shared
 
 
+@pytest.mark.long
 @many
 @given(GROWTH)
 def test_changes(growth: list[tuple[int, int, int, str]]) -> None:
@@ -74,6 +79,7 @@ def test_changes(growth: list[tuple[int, int, int, str]]) -> None:
             assert log.changes_after(index) == [(at, CHANGE) for at in changes if at > index]
 
 
+@pytest.mark.long
 @many
 @given(GROWTH, st.randoms(use_true_random=False))
 def test_payloads_are_learnt_once(growth: list[tuple[int, int, int, str]], random: Random) -> None:

@@ -74,6 +74,7 @@ def assert_not_later(run: Run, what: str) -> bool:
     return True
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("batch", range(BATCHES))
 def test_correct_runs_hold_for_both(batch: int) -> None:
     for seed in range(1 + batch, 1 + BATCHES * SEEDS_A_BATCH, BATCHES):
@@ -104,6 +105,7 @@ def faulty_plan(fault: Bug, seed: int) -> Plan:
     return replace(plan, faults=tuple({*plan.faults, "crash"}), bugs=bugs, settings=settings, reads=True)
 
 
+@pytest.mark.long
 def test_random_runs_with_faults() -> None:
     objections = Counter(
         fault.name
@@ -190,6 +192,7 @@ def give_to_another(run: Run, at: int, random: Random) -> None:
 EDITS: tuple[Callable[[Run, int, Random], None], ...] = (edit, edit, remove, repeat_later, swap, give_to_another)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("batch", range(4))
 def test_edited_runs(batch: int) -> None:
     random = Random(batch)

@@ -25,6 +25,7 @@ def array_bytes(messages: SentMessages) -> int:
     return sum(sys.getsizeof(part) for part in parts if isinstance(part, array))
 
 
+@pytest.mark.long
 @settings(deadline=None)
 @given(st.lists(st.tuples(KEYS | CROWDED, st.integers(0, 2**32 - 1)), max_size=200), st.lists(KEYS | CROWDED, max_size=50))
 def test_it_is_a_map(puts: list[tuple[int, int]], others: list[int]) -> None:
@@ -54,6 +55,7 @@ def test_it_keeps_everything_while_it_grows() -> None:
     assert len(messages) == len(oracle)
 
 
+@pytest.mark.long
 def test_a_message_costs_at_most_64_bytes() -> None:
     messages, random = SentMessages(), Random(6)
     smallest = array_bytes(messages)

@@ -50,6 +50,7 @@ def explanation(seed: int, result: Result) -> str:
     return f"seed {seed}: {result.property} on line {result.details['line']}: {result.message}"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("batch", [0, 1, *(pytest.param(each, marks=pytest.mark.slow) for each in range(2, BATCHES))])
 def test_correct_runs_hold(batch: int, tmp_path: Path) -> None:
     for seed in range(1 + batch, 97, BATCHES):
@@ -71,6 +72,7 @@ def test_telling_runs_hold(seed: int, tmp_path: Path) -> None:
     assert result.verdict is Verdict.HOLDS, explanation(seed, result)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("batch", range(4))
 def test_another_order_of_independent_lines_holds(batch: int, tmp_path: Path) -> None:
     for seed in range(1 + batch, 41, 4):

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
+
 from kubeproof.conformance.histories import REJECTED, UNKNOWN, Operation, judge
 from kubeproof.conformance.run.limits import Limits
 from kubeproof.conformance.systems.kubernetes.answers.apiserver.storage_history import StorageModel, request_of
@@ -47,6 +49,7 @@ def test_an_explanation_has_only_what_excludes_the_answer() -> None:
     assert [each.process for each in explanation.core] == ["u", "x"]
 
 
+@pytest.mark.long
 @needs_recordings
 def test_the_recorded_cases() -> None:
     """Every right answer is accepted, and every wrong one is rejected."""

@@ -63,6 +63,7 @@ def play(events: Iterable[tuple[Any, ...]], bugs: Bugs = AS_RELEASED) -> Story:
     return story
 
 
+@pytest.mark.long
 @settings(max_examples=30, deadline=None)
 @given(st.lists(EVENTS, min_size=5, max_size=25))
 def test_the_specs_determine_the_state_at_rest(events: list[tuple[Any, ...]]) -> None:

@@ -28,6 +28,7 @@ def objects(result):
     return [[each["object"] for each in result[name]] for name in ("violations", "accepted_violations")]
 
 
+@pytest.mark.long
 def test_only_new_violations_fail_and_the_others_are_listed(change):
     old, new = [*stuck("a"), *stuck("b", 2)], [*stuck("a", cpu=1), *stuck("b"), *stuck("c")]
     [result] = change(old, new, "--event", "drain", "--only-new")
@@ -62,6 +63,7 @@ def test_a_known_outage_does_not_excuse_a_broken_port(change, name, verdict):
     assert result["verdict"] == verdict
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("before", "verdict"), [(2, "violated"), (1, "holds")])
 def test_by_default_the_events_after_the_rollout_fail_on_what_is_new(change, before, verdict):
     found = {each["event"]: each["verdict"] for each in change(stuck("a", before), stuck("a"))}

@@ -32,6 +32,7 @@ def write_chart(folder, *templates):
     return folder
 
 
+@pytest.mark.long
 @needs_helm
 def test_the_printed_values_fix_the_violation(tmp_path):
     chart = write_chart(tmp_path / "shop", WEB, BUDGET)
@@ -43,6 +44,7 @@ def test_the_printed_values_fix_the_violation(tmp_path):
     assert result.holds
 
 
+@pytest.mark.long
 @needs_helm
 @pytest.mark.parametrize(("option", "has_values"), [("", True), ("--set front.pdb.create=false", False)])
 def test_a_command_gets_values_only_if_they_take_effect(option, has_values, tmp_path):
