@@ -84,8 +84,19 @@ def build_schema() -> dict[str, Any]:
 
 def _describe_object(fields: list[Field]) -> dict[str, Any]:
     schemas, _ = json.schema_components([field.type for field in fields])
+    for schema in schemas:
+        _sort_alternatives(schema)
     properties = {field.name: schema | {"description": field.meaning} for field, schema in zip(fields, schemas, strict=True)}
     return {"type": "object", "properties": properties, "required": [field.name for field in fields if not field.is_optional]}
+
+
+def _sort_alternatives(schema: dict[str, Any]) -> None:
+    """Give the members of each union one order. Versions of msgspec differ in where they put null."""
+    alternatives = schema.get("anyOf", [])
+    for inner in [*schema.values(), *alternatives]:
+        if isinstance(inner, dict):
+            _sort_alternatives(inner)
+    alternatives.sort(key=lambda alternative: alternative.get("type", ""))
 
 
 @cache
