@@ -1,4 +1,10 @@
-"""`kubeproof check`: recognises the format of a recording, reads it, and judges it."""
+"""The entry point of `kubeproof check`: detects the format of a trace or log, runs its checker, and builds the result.
+
+Users pass whatever they have, often a trace mixed into an ordinary log, so the format is detected by content: the first line
+that a format of catalogue.py recognises decides. A streaming format, such as a Raft trace, supplies a reader and a checker, and
+the loop here feeds it one event at a time. Other formats, such as client histories and folders, are checked as a whole.
+run/format.py defines both interfaces. Bad input becomes the verdict `invalid`, and a limit `unknown`.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +56,7 @@ SHOWN_BYTES = 60
 
 
 Open = Callable[[], Opened | Judged]
-"""Opens a recording, or judges it if that is done as a whole."""
+"""Opens a trace for a streaming check, or checks it as a whole."""
 
 
 def check_file(
@@ -67,15 +73,15 @@ def check_file(
     scheduler_profiles: Sequence[str] = (),
     jobs: int = 1,
 ) -> Result:
-    """Judge a recording: a file, or a folder. `format_` is the name of a format, or None to recognise it by content.
+    """Check a file or a folder. `format_` is the name of a format, or None to detect it by content.
 
-    With `all_violations`, recorded answers are judged behind the first wrong one, too. `model` replaces that of the format.
-    `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has several.
-    `cache_lag_s` is how stale the caches of Kubernetes' components may be, and `scheduler_profiles` are further ones of
-    kube-scheduler. Long audit logs are read by `jobs` processes.
+    With `all_violations`, the check continues after the first wrong response. `model` replaces the sequential model of a client
+    history. `invariants` are checked besides the properties of the format. `rules` chooses among the rules of a format that has
+    several. `cache_lag_s` is how stale the caches of Kubernetes' components may be, and `scheduler_profiles` are further
+    profiles of kube-scheduler. Long audit logs are read by `jobs` processes.
     """
 
-    def recognised() -> tuple[str, Open]:
+    def detect() -> tuple[str, Open]:
         if Path(path).is_dir():
             folder = _recognise_folder(path, format_, limits)
             if release is not None:
@@ -95,7 +101,7 @@ def check_file(
             return row.name, partial(chosen.judge, path, blocks, limits, **keywords)
         return row.name, lambda: _opened(row._replace(open=partial(row.open, **keywords)), path, first, blocks, limits)
 
-    return _check(path, format_, recognised, limits, all_violations=all_violations)
+    return _check(path, format_, detect, limits, all_violations=all_violations)
 
 
 def _judge_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Mapping[str, Any]) -> Judged:
@@ -106,6 +112,7 @@ def _judge_folder(row: FolderFormat, folder: Path, limits: Limits, keywords: Map
 def _keywords(
     path: str, row: AnyFormat, invariants: Sequence[object], cache_lag_s: float | None, profiles: Sequence[str], jobs: int
 ) -> dict[str, Any]:
+    """Return the options that a format takes, as keyword arguments. Raises InvalidInput if the user has set another one."""
     if not isinstance(row, Format) and row.takes_invariants:
         return {"invariants": invariants, "cache_lag_s": cache_lag_s, "scheduler_profiles": profiles, "jobs": jobs}
     if invariants or profiles:
@@ -153,10 +160,10 @@ def check_merged(
     scheduler_profiles: Sequence[str] = (),
     jobs: int = 1,
 ) -> Result:
-    """Judge the recordings of several servers as one. The result's `line` is None; its evidence names files and lines."""
+    """Check the traces of several servers as one. The result's `line` is None; its evidence names files and lines."""
     places: list[Callable[[int], tuple[str, int]]] = []
 
-    def recognised() -> tuple[str, Open]:
+    def detect() -> tuple[str, Open]:
         found = [(path, *_recognise(path, format_, limits)) for path in paths]
         row = found[0][1]
         for path, other, _, _ in found:
@@ -178,9 +185,10 @@ def check_merged(
             places.append(merged.place)
         return row.name, lambda: merged
 
-    result = _check(" ".join(paths), format_, recognised, limits)
-    if not places:  # the evidence has its files
+    result = _check(" ".join(paths), format_, detect, limits)
+    if not places:  # The evidence already names its files.
         return result
+    # A streaming checker knows only positions in the merged stream. Translate them back to files and lines.
     evidence = []
     for item in result.get_details(CheckDetails).evidence or ():
         assert item.line is not None
@@ -192,49 +200,55 @@ def check_merged(
 def _check(
     subject: str,
     format_: str | None,
-    recognised: Callable[[], tuple[str, Open]],
+    detect: Callable[[], tuple[str, Open]],
     limits: Limits,
     *,
     all_violations: bool = False,
 ) -> Result:
-    begun = time.perf_counter()
+    """Check one input. `detect` returns its format and how to open it, and is called here so that its errors get a verdict."""
+    started = time.perf_counter()
     verdict = Verdict.HOLDS
     message = ""
     remark = ""
-    broken = None
+    violated = None
     details = CheckDetails(format=format_, events=0, line=None, evidence=[], assumptions=0, properties={})
     checker: Checker | None = None
-    found: list[Rejected] = []
+    rejections: list[Rejected] = []
     try:
         limits.check()
-        details.format, open_ = recognised()
-        recording = open_()
-        if isinstance(recording, Judged):
-            if not recording.events:
+        details.format, open_ = detect()
+        trace = open_()
+        if isinstance(trace, Judged):
+            if not trace.events:
                 raise InvalidInput(subject, None, "expected a history of at least one operation, found none")
-            if not recording.properties and not recording.not_judged:
+            if not trace.properties and not trace.not_judged:
                 raise InvalidInput(subject, None, "expected something that a property is about, found nothing")
-            return substantiated(_result(subject, recording, time.perf_counter() - begun, details))
-        checker, remark = recording.checker, recording.remark
+            return substantiated(_result(subject, trace, time.perf_counter() - started, details))
+        checker = trace.checker
+        remark = trace.remark
         try:
-            _judge(recording, limits, found if all_violations else None)
+            _judge(trace, limits, rejections if all_violations else None)
         except Incomplete as end:
             message = str(end)
-        if found:
-            raise found[0]
+        if rejections:
+            raise rejections[0]
         if not checker.events:
             raise InvalidInput(subject, None, "expected events after the first line, found none")
     except Rejected as violation:
-        verdict, broken, message = Verdict.VIOLATED, violation.property, violation.message
+        verdict = Verdict.VIOLATED
+        violated = violation.property
+        message = violation.message
         details |= violation.details(subject)
-        if found:
-            details.violations = [_described(subject, each) for each in found]
+        if rejections:
+            details.violations = [_described(subject, each) for each in rejections]
     except InvalidInput as error:
-        verdict, message = Verdict.INVALID, shortened(str(error))
+        verdict = Verdict.INVALID
+        message = shortened(str(error))
         details.line = error.line
     except (LimitReached, WorkerLost, MemoryError) as limit:
         reason = "no memory left" if isinstance(limit, MemoryError) else str(limit)
-        verdict, message = Verdict.UNKNOWN, f"{reason}; {checker.events if checker else 0} events were accepted"
+        verdict = Verdict.UNKNOWN
+        message = f"{reason}; {checker.events if checker else 0} events were accepted"
     if checker is not None:
         details.events = checker.events
         details.assumptions = checker.assumptions
@@ -242,9 +256,9 @@ def _check(
             details.release = checker.release.label
         if verdict in (Verdict.HOLDS, Verdict.VIOLATED):
             lacking = checker.not_judged() if isinstance(checker, Selective) else {}
-            details |= judged_as((each.id for each in checker.judged()), [broken] if broken else (), lacking)
+            details |= judged_as((each.id for each in checker.judged()), [violated] if violated else (), lacking)
     message = "; ".join(filter(None, (message, remark)))
-    return substantiated(Result(subject, "check", verdict, broken, message, time.perf_counter() - begun, details))
+    return substantiated(Result(subject, "check", verdict, violated, message, time.perf_counter() - started, details))
 
 
 def _described(subject: str, violation: Rejected) -> PropertyViolation:
@@ -252,7 +266,7 @@ def _described(subject: str, violation: Rejected) -> PropertyViolation:
 
 
 def _result(subject: str, judged: Judged, seconds: float, details: CheckDetails) -> Result:
-    """The result of a recording that was judged as a whole."""
+    """Return the result of a trace that was checked as a whole."""
     first = judged.violations[0] if judged.violations else None
     verdicts = set(judged.properties.values())
     verdict = next((each for each in (Verdict.VIOLATED, Verdict.UNKNOWN) if each in verdicts), Verdict.HOLDS)
@@ -276,7 +290,7 @@ def _result(subject: str, judged: Judged, seconds: float, details: CheckDetails)
 
 
 def _judge(recording: Opened, limits: Limits, found: list[Rejected] | None) -> None:
-    """Judge all events. Violations are collected in `found`; without it, the first one is raised."""
+    """Feed all events to the checker. Violations are collected in `found`; without it, the first one is raised."""
     checker = recording.checker
     take = checker.take
     for first, block in recording.reader.blocks():
@@ -313,7 +327,12 @@ def _recognise_folder(path: str, format_: str | None, limits: Limits) -> FolderF
 
 
 def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format | WholeFormat, bytes, Iterator[bytes]]:
-    """Find the format that recognises a line. Return it with that line, and with the text or the unwrapped events."""
+    """Return the first format that recognises a line, that line, and the file's text or its unwrapped events.
+
+    A format that merely `accepts` the text, as for an ordinary log, is the fallback if no trace starts soon after it. A pipe
+    cannot be read twice, so the latest text is buffered. Skipped text is replaced by blank lines, which keeps the line numbers
+    right.
+    """
     rows = [row for row in formats() if isinstance(row, Format) and format_ in (None, row.name)]
     whole = [row for row in formats() if isinstance(row, WholeFormat) and format_ in (None, row.name)]
     chunks = text_blocks(path, limits)
@@ -322,23 +341,23 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
         return found, b"", chain((start,), chunks)
     blocks = whole_lines(chain((start,), chunks), path, limits)
     first = b""
-    passed = 0
+    lines_read = 0
     fallback: WholeFormat | None = None
-    kept = bytearray()
-    omitted = fallback_at = 0
+    buffered = bytearray()
+    lines_dropped = fallback_at = 0
 
     def rewind() -> Iterator[bytes]:
-        """The beginning tells the form of a log, such as the columns of CSV. A pipe loses it if no format accepts it soon."""
-        if omitted and path != "-" and Path(path).is_file():
+        """Return the text from its start, which may have a CSV header. A pipe has lost that unless a format accepted it soon."""
+        if lines_dropped and path != "-" and Path(path).is_file():
             return read_blocks(path, limits)
-        return chain((b"\n" * omitted + kept,), blocks)
+        return chain((b"\n" * lines_dropped + buffered,), blocks)
 
     for block in blocks:
         first = first or block.lstrip()[:_LONGEST_BEGINNING]
-        if fallback is None and len(kept) >= _BEFORE_FALLBACK:
-            kept.clear()
-            omitted = passed
-        kept += block
+        if fallback is None and len(buffered) >= _BEFORE_FALLBACK:
+            buffered.clear()
+            lines_dropped = lines_read
+        buffered += block
         for line in block.split(b"\n"):
             for each in whole:
                 if each.recognises(line):
@@ -346,13 +365,13 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
             for text, unwrap in views(line):
                 for row in rows:
                     if row.recognises(text):
-                        return row, text, unwrap(chain((b"\n" * passed + block,), blocks))
+                        return row, text, unwrap(chain((b"\n" * lines_read + block,), blocks))
         if fallback is None:
             fallback = next((each for each in whole if each.accepts(block)), None)
-            fallback_at = len(kept) - len(block)
-        if fallback is not None and len(kept) - fallback_at >= _BEFORE_FALLBACK:
+            fallback_at = len(buffered) - len(block)
+        if fallback is not None and len(buffered) - fallback_at >= _BEFORE_FALLBACK:
             break
-        passed += line_ends(block)
+        lines_read += line_ends(block)
     if fallback is not None:
         return fallback, b"", rewind()
     if not first:
@@ -361,9 +380,10 @@ def _recognise(path: str, format_: str | None, limits: Limits) -> tuple[Format |
 
 
 def _unknown(path: str, rows: list[Format], whole: list[WholeFormat], first: bytes) -> InvalidInput:
-    """Make the error for an unknown format: the problem in a Run's header, if it may be one, or what is known.
+    """Return the most helpful error for a file that no format recognises.
 
-    That is how the files of a chosen format begin, or else the names of all formats.
+    That is the problem in a Run's header if it looks like one, how files of the chosen format start, or the names of all
+    formats.
     """
     if first.startswith(b"[") or first.split(b"\n", 1)[0].rstrip() == b"{":
         return InvalidInput(path, 1, "expected one JSON object a line, got one on many lines or an array (jq -c writes lines)")

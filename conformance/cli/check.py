@@ -1,4 +1,8 @@
-"""`kubeproof check`: check recorded runs."""
+"""`kubeproof check`: checks whether recorded traces, logs or client histories obey the specification.
+
+This module has the options, which `kubeproof report` shares, and chooses how the paths are checked: one by one, merged as the
+logs of one cluster, or on the workers of a ray cluster. check/ detects each format and runs its checker.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Prints many results as a line for each group, followed by the results that do not hold."""
+"""Prints the summary of `kubeproof verify`, which can have hundreds of results.
+
+Each group, such as the proofs or the traces, gets one line when it has finished, and only the results that do not hold follow
+in full. For a user's repository, the line also names what `holds` would hide: reachable hazards, accepted violations, and what
+was not checked.
+"""
 
 from __future__ import annotations
 
@@ -40,19 +45,19 @@ def print_groups(groups: Iterable[tuple[str, Iterable[Result]]], report: Report,
 
 
 def print_jobs(report: Report, closing: Sequence[str], jobs: Iterable[Job], limits: Callable[[], Limits]) -> int:
-    """Judge a user's subjects, of which each kind is a group, and return the exit code.
+    """Run the jobs of a user's repository, with a group for each kind, and return the exit code.
 
     The lines in `closing` follow the failures. The jobs may add to them.
     """
     results: list[Result] = []
     lines: list[Lines] = []
 
-    def judged(job: Job) -> Result:
+    def run(job: Job) -> Result:
         lines.append(job.lines)
         return job.result(limits())
 
     for kind, group in groupby(jobs, lambda job: job.kind):
-        results += _print_line(_GROUPS.get(kind, kind), map(judged, group), report, _caveats)
+        results += _print_line(_GROUPS.get(kind, kind), map(run, group), report, _caveats)
     for result, its_lines in zip(results, lines, strict=True):
         if counted_as(result) is not Verdict.HOLDS:
             report.print(result, its_lines)
@@ -68,7 +73,7 @@ def _print_line(
     started = time.perf_counter()
     results = [*map(report.final, group)]
     counts = Counter(map(counted_as, results))
-    worst = next((each for each in counts if exit_code([each]) == exit_code(counts)), Verdict.UNKNOWN)
+    worst = next((verdict for verdict in counts if exit_code([verdict]) == exit_code(counts)), Verdict.UNKNOWN)
     others = "".join(f", {count} {verdict}" for verdict, count in counts.items() if verdict is not Verdict.HOLDS)
     figures = f"{counts[Verdict.HOLDS]} of {len(results)} hold{others}, {time.perf_counter() - started:.1f} s"
     click.echo(f"{coloured(worst)}  {name}  ({figures})  {printable('; '.join(remarks(results)))}".rstrip())
@@ -94,4 +99,6 @@ def _caveats(results: Sequence[Result]) -> Iterator[str]:
 
 def _total(results: Sequence[Result]) -> str:
     held = sum(counted_as(result) is Verdict.HOLDS for result in results)
-    return f"{len(results)} part{'s' * (len(results) != 1)}, {held} hold{'s' * (held == 1)}"
+    noun = "part" if len(results) == 1 else "parts"
+    verb = "holds" if held == 1 else "hold"
+    return f"{len(results)} {noun}, {held} {verb}"

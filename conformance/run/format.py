@@ -1,4 +1,12 @@
-"""The formats of recordings. A row has the functions to recognise, read and judge a file; each subject defines its own rows."""
+"""The interface between `kubeproof check` and the checkers of the systems.
+
+To support a format of trace or log, a system defines a record that says how to recognise and check it, and lists that in
+catalogue.py. So check/ needs to know no system. There are three kinds of record:
+
+- Format streams: a Reader yields events, and a Checker takes them one by one, raising Rejected at a violation.
+- WholeFormat is for checks that need the entire file, such as linearizability. Its function returns a `Judged`.
+- FolderFormat is the same for a folder.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +35,7 @@ class Named(Protocol):
 
 
 class Checker(Protocol):
-    """Judges events in order. `events` counts them, `assumptions` the facts that the recording leaves open."""
+    """Checks events in order. `events` counts them, and `assumptions` the facts that the trace leaves open."""
 
     events: int
 
@@ -35,10 +43,10 @@ class Checker(Protocol):
     def assumptions(self) -> int: ...
 
     def take(self, line: int, event: Any, /) -> None:
-        """Judge the next event; raises Rejected or CannotBeJudged."""
+        """Check the next event. Raises Rejected or `CannotBeJudged`."""
 
     def judged(self) -> Iterable[Named]:
-        """The properties for which the recording has enough data."""
+        """Return the properties for which the trace has enough data."""
 
 
 @runtime_checkable
@@ -50,10 +58,10 @@ class OfRelease(Protocol):
 
 @runtime_checkable
 class Selective(Protocol):
-    """A checker whose properties need certain events."""
+    """A checker that may leave properties unchecked, because they need certain events."""
 
     def not_judged(self) -> Mapping[str, str]:
-        """The ids of the properties that are not judged, each with what the recording lacks."""
+        """Return the ids of the unchecked properties, each with what the trace lacks."""
 
 
 class Recording(NamedTuple):
@@ -64,9 +72,9 @@ class Recording(NamedTuple):
 
 
 class Opened(NamedTuple):
-    """An opened recording, or several judged as one. `place` maps a line number of the reader to a file and its line.
+    """A trace, or several merged ones, ready for a streaming check.
 
-    `remark` is what people should know of the recording, whatever the verdict is.
+    `place` maps a line number of the reader to a file and its line. `remark` is added to the message, whatever the verdict is.
     """
 
     reader: Reader
@@ -76,31 +84,32 @@ class Opened(NamedTuple):
 
 
 class Format(NamedTuple):
-    """The row of a format. All rows are loaded for every file, so `open` imports reader and checker itself. It may also judge.
-
-    The first line that a row `recognises` decides the format; `begins` describes such a line for people. Several rows may be
-    named `run`, one for each `system` whose Runs are judged. `merge` opens the recordings of several servers as one. `remark`
-    returns what people should know of a recording with this first line. `open_by_rules` replaces `open` if the user chooses
-    one of several sets of rules. If it `takes_clock_skew`, `merge` has a further argument `clock_skew`, in seconds.
-    If it `takes_cache_lag`, `open` has the further argument `cache_lag_s`.
-    """
+    """A format whose events are checked as a stream."""
 
     name: str
     recognises: Callable[[bytes], bool]
+    """Whether a line has this format. The first recognised line of a file decides."""
     open: Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker] | Judged]
+    """Opens a file, or checks it right away. All formats are loaded for every file, so this imports the checker itself."""
     begins: str
+    """Describes a recognised line, for error messages."""
     system: str | None = None
+    """Distinguishes the formats named `run`, of which each system has one."""
     merge: Callable[[Sequence[Recording], Limits], Opened | Judged] | None = None
+    """Opens the traces of several servers as one."""
     remark: Callable[[bytes], str] = lambda _: ""
+    """Returns what users should know about a trace with this first line."""
     open_by_rules: Mapping[str, Callable[[str, Iterator[bytes], Limits], tuple[Reader, Checker]]] = {}
+    """What replaces `open` for each value of `--rules`."""
     takes_clock_skew: bool = False
+    """Whether `merge` has the further argument `clock_skew`, in seconds."""
     takes_cache_lag: bool = False
     takes_release: bool = False
     """Whether `open` and `remark` have the further argument `release`: the reference then stands in for that Kubernetes."""
 
 
 class Violation(NamedTuple):
-    """A violated property of a recording that is judged as a whole. `reason` is one sentence.
+    """A violated property of a trace that is checked as a whole. `reason` is one sentence.
 
     `guard` is the guard of a specification that forbids it. `advice` says whether the system allows it, and what to do.
     """
@@ -113,11 +122,11 @@ class Violation(NamedTuple):
 
 
 class Judged(NamedTuple):
-    """The verdicts on a recording that is judged as a whole: one for each property, and the violations, the main one first.
+    """The outcome of checking a trace as a whole: a verdict for each property, and the violations, the main one first.
 
-    `not_judged` has the other properties, each with what the recording lacks. `remark` is what people should know, such as the
-    limit that was reached where a property is `unknown`. `details` are added to those of the result. Of a folder,
-    `files` are those that the format has recognised: the result names all others as skipped.
+    `not_judged` has the other properties, each with what the trace lacks. `remark` is what users should know, such as the limit
+    that has left a property `unknown`. `details` are added to those of the result. For a folder, `files` are those that the
+    format has recognised; the result names all others as skipped.
     """
 
     events: int
@@ -131,27 +140,29 @@ class Judged(NamedTuple):
 
 
 class WholeFormat(NamedTuple):
-    """The row of a format whose files are judged as a whole. `recognises` gets a line as it is in the file.
-
-    `with_model` returns the row that judges by another model of the recorded object, if that can be chosen. `merge` judges
-    several files as one. A row that `recognises_start`, the first bytes of a file, gets blocks that may end inside of a line.
-    One that `accepts` a block gets the file if no other format follows soon. If it `takes_invariants`, its functions
-    have the further arguments `invariants`, with those of the user, `cache_lag_s`, `scheduler_profiles` and `jobs`.
-    """
+    """A format whose files are checked as a whole."""
 
     name: str
     recognises: Callable[[bytes], bool]
+    """Whether a line has this format. It gets the line as it is in the file, with any prefix of a logger."""
     judge: Callable[[str, Iterator[bytes], Limits], Judged]
+    """Checks a file."""
     begins: str
+    """Describes a recognised line, for error messages."""
     with_model: Callable[[Any], WholeFormat] | None = None
+    """Returns this format with another sequential model of the recorded object, for `--model`."""
     merge: Callable[[Sequence[Recording], Limits], Judged] | None = None
+    """Checks several files as one."""
     recognises_start: Callable[[bytes], bool] = lambda _: False
+    """Whether the first bytes of a file have this format. Its blocks may then end within a line."""
     accepts: Callable[[bytes], bool] = lambda _: False
+    """Whether a block makes this format the fallback, which gets the file if no other format is recognised soon."""
     takes_invariants: bool = False
+    """Whether its functions have the further arguments `invariants`, `cache_lag_s`, `scheduler_profiles` and `jobs`."""
 
 
 class FolderFormat(NamedTuple):
-    """The row of a format whose recordings are folders. `with_model` is as in WholeFormat."""
+    """A format whose input is a folder. `contains` describes one for error messages; the other fields are as in WholeFormat."""
 
     name: str
     recognises: Callable[[Path, Limits], bool]
@@ -168,7 +179,7 @@ class Rejected(Exception):
     """An event violates the named property. All events before it were accepted."""
 
     is_last = False
-    """Whether nothing behind the event can be judged, because the state of the system is not known any more."""
+    """Whether no later event can be checked, because the state of the system is no longer known."""
 
     def __init__(self, broken: str, reason: str) -> None:
         super().__init__(reason)
@@ -180,13 +191,13 @@ class Rejected(Exception):
         raise NotImplementedError
 
     def details(self, path: str) -> RejectionDetails:
-        """The fields of the result that explain the violation; `path` is the judged file."""
+        """Return the fields of the result that explain the violation. `path` is the checked file."""
         raise NotImplementedError
 
 
 class CannotBeJudged(Exception):
-    """The recording lacks data that every check needs, or has data that no recorder writes: invalid input, not a violation."""
+    """The trace lacks data that every check needs, or has data that no recorder writes: invalid input, not a violation."""
 
 
 class Incomplete(Exception):
-    """The recording ends early, as the message explains. The events read until then still count."""
+    """The trace ends early, as the message explains. The events read until then still count."""
