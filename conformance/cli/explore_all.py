@@ -1,4 +1,9 @@
-"""`kubeproof explore failover --all`: explores the cells in parallel, and prints their table."""
+"""`kubeproof explore failover --all`: an overview of what each kind of failover can do to each kind of workload.
+
+Every pair of a workload and a fault is a cell of the table, and one exploration (scenarios/failover_table.py). The cells run in
+parallel. Instead of dozens of results, the user gets one table of the reachable hazards (report/failover_table.py), and each
+distinct failure once.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +31,7 @@ def explore_all(table: Table, executor: Executor, report: Report) -> int:
     if report.as_json:
         return report.judge(KIND, subjects, table.explore_cell, executor=executor)
     ahead = Ahead(KIND, table.explore_cell, subjects, lambda: Limits(report.time_limit, report.memory_limit), executor)
+    # The workers apply the limits. A Job is used only to turn a cell's exception into its result.
     results = [report.final(Job(KIND, subject, lambda each, _: ahead(each)).result(Limits())) for subject in subjects]
     letters = assign_letters(HAZARDS)
     print_table(make_rows(dict(zip(table.cells.values(), results, strict=True)), letters))

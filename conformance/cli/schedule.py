@@ -1,4 +1,8 @@
-"""`kubeproof schedule`: where a pod would go, and why not elsewhere."""
+"""`kubeproof schedule`: predicts on which node a pod would run, and explains why not on the others.
+
+It runs the reference scheduler on a saved dump of a cluster, so a Pending pod can be debugged without access to that cluster.
+This module has the options; schedule/ makes the decision and its table.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +26,7 @@ from kubeproof.impl.release import MIXED, Release
     required=True,
     help="What `kubectl get -o json`, `-o yaml` or `kubectl cluster-info dump -A` has printed.",
 )
+# A click option takes a fixed number of values, so the further files after --cluster arrive as arguments.
 @click.argument("more", metavar="", nargs=-1)
 @click.option(
     "--pod",
@@ -56,11 +61,11 @@ def schedule(
     from kubeproof.conformance.schedule.placement import place
     from kubeproof.conformance.schedule.table import table
 
-    def lines(result: Result) -> list[str]:
+    def format_placement(result: Result) -> list[str]:
         rows = table(result.details) if isinstance(result.details, PlacementDetails) else []
         return [*lines_for_people(result), *map(printable, rows)]
 
-    def judge(wanted: str, limits: Limits) -> Result:
+    def place_pod(wanted: str, limits: Limits) -> Result:
         return place([*first, *more], wanted, config, limits, plugins, without_bugs=without_bugs, release=release or MIXED)
 
-    return report.judge("placement", [pod], judge, lines)
+    return report.judge("placement", [pod], place_pod, format_placement)

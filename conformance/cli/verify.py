@@ -1,4 +1,10 @@
-"""`kubeproof verify`: check what a repository's configuration names, or what ships."""
+"""`kubeproof verify`: the one command for CI, which runs every check that a repository's configuration names.
+
+Each entry of kubeproof.toml, such as a chart, an operator, a trace or a specification, becomes the job that its own command
+would run. All jobs share one time limit and one summary (groups.py). After an interruption, unchanged traces and scenarios that
+have passed are not checked again. Without a configuration, it checks kubeproof's own proofs, scenarios and traces instead
+(scenarios/verify.py).
+"""
 
 from __future__ import annotations
 
@@ -108,7 +114,9 @@ def verify(
     report = replace(report, required=(*project.require, *report.required), is_single=is_single)
     operators = (configured_job(each, out, cluster, release) for each in project.operators)
     closing: list[str] = []
-    close = None if report.as_json else click.echo if verbose else closing.append
+    close: Callable[[str], object] | None = None  # takes the notes and patches that follow the results of manifests
+    if not report.as_json:
+        close = click.echo if verbose else closing.append
     explored = chain(_manifests(project, folder, out, cluster, close, release), operators, _proofs(project, folder))
     work = report.work if verbose or report.as_json else partial(print_jobs, report, closing)
     if cluster is not None:
@@ -129,7 +137,7 @@ def _manifests(
     close: Callable[[str], object] | None,
     release: Release | None,
 ) -> Iterator[Job]:
-    """A job for each event of each entry of `manifests`."""
+    """Yield a job for each event of each entry of `manifests`."""
     if not project.manifests:
         return
     from kubeproof.conformance.scenarios.project import expectations, manifests_of
@@ -145,7 +153,7 @@ def _manifests(
 
 
 def _proofs(project: Project, folder: Path) -> Iterator[Job]:
-    """A job for each property of each entry of `prove`."""
+    """Yield a job for each property of each entry of `prove`."""
     if not project.prove:
         return
     from kubeproof.conformance.proofs.custom import prove_all
@@ -165,9 +173,9 @@ def _proofs(project: Project, folder: Path) -> Iterator[Job]:
 
 
 def _resumed(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:
-    """Take over the result of an interrupted run. What models and nodes depend on is unknown, so they are judged again."""
-    is_named = subject.kind == "exploration" and not Path(subject.name).suffix
-    stamp = "" if is_named else stamp_of(Path(subject.name))
+    """Let a job reuse the result of an interrupted run. Custom models and nodes may depend on any file, so they always run."""
+    is_shipped = subject.kind == "exploration" and not Path(subject.name).suffix
+    stamp = "" if is_shipped else stamp_of(Path(subject.name))
     if stamp is None or subject.kind == "model" or subject.node:
         return job
     name = f"{subject.kind} {subject.name} {subject.settings} {stamp}"
@@ -175,27 +183,27 @@ def _resumed(job: Job, subject: Subject, unfinished: UnfinishedResults) -> Job:
 
 
 def _distributed(subjects: Sequence[Subject], limits: Callable[[], Limits], cluster: Cluster, keep_steps: bool) -> Iterator[Job]:
-    """Jobs whose results come from a cluster."""
+    """Yield jobs whose results are computed ahead on a ray cluster. They are numbered, since names need not be unique."""
     from kubeproof.conformance.scenarios.ahead import Ahead
 
     by_number = {str(number): subject for number, subject in enumerate(subjects)}
 
-    def judge(number: str, its_limits: Limits) -> Result:
+    def check(number: str, its_limits: Limits) -> Result:
         subject = by_number[number]
         return _job(subject, threads=1, keep_steps=keep_steps).judge(subject.name, its_limits)
 
-    judged = Ahead("verify", judge, [*by_number], limits, cluster)
+    ahead = Ahead("verify", check, [*by_number], limits, cluster)
 
-    def result(number: str, job: Job, _subject: str, _limits: Limits) -> Result:
-        return replace(judged(number), kind=job.kind, subject=job.subject)
+    def fetch(number: str, job: Job, _subject: str, _limits: Limits) -> Result:
+        return replace(ahead(number), kind=job.kind, subject=job.subject)
 
     for number, subject in by_number.items():
         job = _job(subject)
-        yield job._replace(judge=partial(result, number, job))
+        yield job._replace(judge=partial(fetch, number, job))
 
 
 def _job(subject: Subject, threads: int | None = None, *, keep_steps: bool = False) -> Job:
-    """Judge a subject as the command of its kind does."""
+    """Return the job that checks an input as the command of its kind does."""
     from kubeproof.conformance.check import check_file
     from kubeproof.conformance.scenarios.explore import How, explore, explore_scenario
     from kubeproof.conformance.scenarios.own_model import imported

@@ -1,6 +1,8 @@
-"""The functions `kubeproof.check`, `explore`, `manifests`, `prove`, `simulate` and `schedule`.
+"""The main commands as Python functions: `kubeproof.check`, `explore`, `manifests`, `prove`, `simulate` and `schedule`.
 
-Engines are imported when they are needed, as on the command line.
+They let a test or a notebook use kubeproof without a subprocess. Each calls the same engine as its command, and returns an
+outcome (outcomes.py) instead of printing. Their signatures are public, and listed in docs/reference/python.md. Engines are
+imported when they are needed, as on the command line.
 """
 
 from __future__ import annotations
@@ -103,7 +105,7 @@ def explore(
 
 
 def _source(function: Callable[..., Model]) -> str:
-    """A function as FILE.py:NAME."""
+    """Return a function as FILE.py:NAME."""
     file = getsourcefile(function)
     name = getattr(function, "__qualname__", "")
     if file is None or not name.isidentifier():

@@ -104,6 +104,7 @@ class Format(NamedTuple):
     takes_clock_skew: bool = False
     """Whether `merge` has the further argument `clock_skew`, in seconds."""
     takes_cache_lag: bool = False
+    """Whether `open` has the further argument `cache_lag_s`."""
     takes_release: bool = False
     """Whether `open` and `remark` have the further argument `release`: the reference then stands in for that Kubernetes."""
 

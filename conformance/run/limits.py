@@ -1,4 +1,9 @@
-"""Engines check these limits of time and memory in their inner loops. When one is reached, the verdict is `unknown`."""
+"""Implements `--time-limit` and `--memory-limit`, and finds out how many processors the process may use.
+
+Limits are cooperative: engines call `Limits.check` in their inner loops. So a search that is too large ends with the verdict
+`unknown` and what it has found so far, instead of being killed. The number of processors respects a container's CPU quota,
+which `os.cpu_count` ignores.
+"""
 
 from __future__ import annotations
 
