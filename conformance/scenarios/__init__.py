@@ -1,1 +1,11 @@
-"""Scenarios: the systems to explore, and the expected outcomes. The YAML files are in folders of their own."""
+"""Scenarios, and the commands that run them: `explore`, `replay`, `compare`, `bugs` and `verify`.
+
+A *scenario* is a YAML file that names a system to model-check, its size, and the expected outcome. Those that ship are in
+quick/, full/ and bugs/. This package connects them with the engines (explore/, refinement/) and the systems.
+
+- scenario.py and reading.py load scenarios. The own_*.py modules load and validate users' Python models and mappings.
+- explore.py runs one, with refine.py, goals.py, coverage.py and findings.py. walk.py and failover_table.py are variants.
+- recorded.py writes a counterexample as a Run, and replay.py and reproduced.py repeat it.
+- compare.py compares another Raft implementation with the reference, and track_record.py checks the documented bugs.
+- verify.py checks all that ships, and project.py reads what to check in a user's repository.
+"""

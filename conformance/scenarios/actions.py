@@ -1,4 +1,8 @@
-"""Checks that the shipped scenarios take every action of every specification. The guards of any other action bind no code."""
+"""A coverage check of `kubeproof verify`: the shipped scenarios together must take every action of every specification.
+
+The refinement check matches each step of the reference with actions of a specification, and counts them. An action that no
+scenario takes is proven correct, but was never compared with any code.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,7 @@ ALL_TAKEN = "every_action_is_taken"
 
 
 def taken_actions(explorations: Sequence[Result]) -> Result:
-    """Return whether these explorations together take all actions."""
+    """Return a result that holds if these explorations together take all actions."""
     if any(result.verdict is Verdict.UNKNOWN for result in explorations):
         return Result("actions", "exploration", Verdict.UNKNOWN, message="not all scenarios were explored")
     taken = Counter[str]()
@@ -23,7 +27,9 @@ def taken_actions(explorations: Sequence[Result]) -> Result:
             for name, counts in result.details.refines.items():
                 taken.update({f"{name}.{action}": steps for action, steps in counts.actions.items()})
     actions = [f"{name}.{action}" for name in NAMES for action in load(name).actions]
-    if wrong := [f"no scenario takes {action}" for action in actions if not taken[action]]:
-        return Result("actions", "exploration", Verdict.VIOLATED, ALL_TAKEN, "; ".join(wrong), details=judged_as((), [ALL_TAKEN]))
+    if missing := [f"no scenario takes {action}" for action in actions if not taken[action]]:
+        return Result(
+            "actions", "exploration", Verdict.VIOLATED, ALL_TAKEN, "; ".join(missing), details=judged_as((), [ALL_TAKEN])
+        )
     message = f"scenarios take all {len(actions)} actions of the specifications"
     return Result("actions", "exploration", Verdict.HOLDS, None, message, details=judged_as([ALL_TAKEN], ()))

@@ -1,4 +1,8 @@
-"""Judges many subjects by workers, and has the results in the order in which they are asked for."""
+"""Checks many inputs in parallel, while the caller reads the results in its own order.
+
+A command such as `kubeproof verify` prints one line for each scenario or file (a *subject*), in a fixed order. Workers run
+ahead of that output, and `Ahead` keeps their results until they are requested, much like a dictionary of futures.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,10 @@ Judge = Callable[[str, Limits], Result]
 
 
 def local_processes(tasks: int) -> Executor:
-    """A process for each processor, but no more than there are tasks. They have the compiled search already."""
+    """Return an executor with one process per processor, but no more than there are tasks.
+
+    A tiny exploration runs first, so that the forked workers inherit what the search has loaded.
+    """
     executor = processes(min(tasks, available_processors()))
     if isinstance(executor, Processes):
         Exploration(model_of("register")(), Limits()).run()
@@ -24,19 +31,19 @@ def local_processes(tasks: int) -> Executor:
 
 
 class Ahead:
-    """Returns the result of each subject when called, also repeatedly. The executor judges them in their order.
+    """Returns the result of a subject when called, also repeatedly. The executor checks the subjects in their order.
 
-    `limits` is called when the work on a subject begins. An exception of `judge` is raised where the result is asked for. If a
+    `limits` is called when the work on a subject starts. An exception of `check` is raised where the result is requested. If a
     worker is lost, its subject is `unknown`.
     """
 
     def __init__(
-        self, kind: str, judge: Judge, subjects: Sequence[str], limits: Callable[[], Limits], executor: Executor | None = None
+        self, kind: str, check: Judge, subjects: Sequence[str], limits: Callable[[], Limits], executor: Executor | None = None
     ) -> None:
         def work(task: tuple[str, Limits]) -> tuple[str, Result | Exception]:
             subject, its_limits = task
             try:
-                return subject, judge(subject, its_limits)
+                return subject, check(subject, its_limits)
             except Exception as error:
                 return subject, keep_traceback(error)
 

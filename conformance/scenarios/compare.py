@@ -1,4 +1,11 @@
-"""`kubeproof compare`: checks that a program takes the same steps as the reference, in all states that this reaches."""
+"""`kubeproof compare`: differential testing of another Raft implementation against the reference, step by step.
+
+The other implementation runs as a child process, a *node* (conformance/nodes). There are three modes:
+
+- `compare` explores a scenario on the reference, and requires the same full state after every distinct step of a member.
+- `compare_observable` compares only messages and public state, for a node whose internal state differs.
+- `compare_at_random` follows random paths beyond the scenario's bounds.
+"""
 
 from __future__ import annotations
 
@@ -45,11 +52,11 @@ def compare(
     progress: Callable[[Exploration], object] | None = None,
 ) -> Result:
     """Compare all local steps that a scenario reaches."""
-    begun_s = time.perf_counter()
-    setup, own = _loaded(name, settings)
+    started_s = time.perf_counter()
+    setup, node_options = _loaded(name, settings)
     model = replace(model_of(setup), symmetry=None, always=(), sometimes=(), recoverable=())
     exploration = Exploration(model, limits, threads=threads, progress=progress)
-    agreement = Agreement(started(setup), program(node, setup, every_option(setup), own))
+    agreement = Agreement(started(setup), program(node, setup, every_option(setup), node_options))
     verdict = Verdict.HOLDS
     message = ""
     try:
@@ -61,83 +68,92 @@ def compare(
         states = exploration.statistics.distinct
         message = f"equal on all {agreement.asked:,} local transitions reachable in {states:,} global states"
     except LimitReached as limit:
-        verdict, message = Verdict.UNKNOWN, f"{limit} after {agreement.asked:,} local transitions"
-    found = agreement.differences
-    if found:
+        verdict = Verdict.UNKNOWN
+        message = f"{limit} after {agreement.asked:,} local transitions"
+    differences = agreement.differences
+    if differences:
         verdict = Verdict.VIOLATED
-        message = f"{_differ(found, agreement.asked)}; {agreement.behind:,} behind them were not compared"
+        message = f"{_differ(differences, agreement.asked)}; {agreement.behind:,} behind them were not compared"
     states = exploration.statistics.distinct
-    details = ComparisonDetails(node, states=states, local_transitions=agreement.asked, differences=grouped(found))
-    return _result(name, verdict, message, begun_s, details)
+    details = ComparisonDetails(node, states=states, local_transitions=agreement.asked, differences=grouped(differences))
+    return _result(name, verdict, message, started_s, details)
 
 
 def compare_observable(
     name: str, settings: Iterable[str], node: str, limits: Limits, progress: Callable[[Exploration], object] | None = None
 ) -> Result:
     """Compare only the envelopes of messages and the public state, in all local steps that a scenario reaches."""
-    begun_s = time.perf_counter()
-    setup, own = _loaded(name, settings)
+    started_s = time.perf_counter()
+    setup, node_options = _loaded(name, settings)
     setup = replace(setup, symmetry=False, recovery=False)
     refuse(setup, raft_nodes.NOT_HERE, "only messages between members can be observed")
-    theirs = raft_nodes.node_for(node, setup, (), own)
+    theirs = raft_nodes.node_for(node, setup, (), node_options)
     pairs = Pairs(raft_nodes.node_for(REFERENCE, setup, setup.bugs, {}), theirs)
     verdict = Verdict.HOLDS
     message = ""
     states = 0
     with theirs if isinstance(theirs, Child) else nullcontext():
-        found = [each for each in map(pairs.initial_difference, setup.ids) if each is not None]
-        if not found:
+        differences = [difference for difference in map(pairs.initial_difference, setup.ids) if difference is not None]
+        if not differences:
             model = replace(raft_nodes.cluster_of(pairs, setup), always=(), sometimes=())
             # The pairs note their differences in this process, so it takes all steps.
             exploration = Exploration(model, limits, threads=1, progress=progress)
             try:
                 exploration.run()
             except LimitReached as limit:
-                verdict, message = Verdict.UNKNOWN, f"{limit} after {len(pairs.compared):,} local transitions"
-            found = pairs.differences()
+                verdict = Verdict.UNKNOWN
+                message = f"{limit} after {len(pairs.compared):,} local transitions"
+            differences = pairs.differences()
             states = exploration.statistics.distinct
-    asked = len(pairs.compared)
-    if found:
+    compared = len(pairs.compared)
+    if differences:
         verdict = Verdict.VIOLATED
-        message = f"{_differ(found, asked)}; nothing behind them was compared"
+        message = f"{_differ(differences, compared)}; nothing behind them was compared"
     elif verdict is Verdict.HOLDS:
         if states == 1:
             raise InvalidInput(name, None, NOTHING_HAPPENS)
-        message = f"equal in messages and public state on all {asked:,} local transitions reachable in {states:,} global states"
-    details = ComparisonDetails(node, states=states, local_transitions=asked, differences=grouped(found))
-    return _result(name, verdict, message, begun_s, details)
+        message = (
+            f"equal in messages and public state on all {compared:,} local transitions reachable in {states:,} global states"
+        )
+    details = ComparisonDetails(node, states=states, local_transitions=compared, differences=grouped(differences))
+    return _result(name, verdict, message, started_s, details)
 
 
-def _differ(found: Sequence[Difference], asked: int) -> str:
-    """Say how many first states and local transitions differ."""
-    first = sum(each.state is None for each in found)
-    states = [f"the first states of {first} members differ" if first > 1 else "the first state of a member differs"]
-    steps = [f"{len(found) - first:,} of {asked:,} local transitions differ"]
-    return ", and ".join((states if first else []) + (steps if len(found) > first else []))
+def _differ(differences: Sequence[Difference], compared: int) -> str:
+    """Say how many initial states and local transitions differ."""
+    initial = sum(difference.state is None for difference in differences)
+    parts = []
+    if initial:
+        parts.append(f"the first states of {initial} members differ" if initial > 1 else "the first state of a member differs")
+    if len(differences) > initial:
+        parts.append(f"{len(differences) - initial:,} of {compared:,} local transitions differ")
+    return ", and ".join(parts)
 
 
 def compare_at_random(name: str, settings: Iterable[str], node: str, steps: int, seed: int, limits: Limits) -> Result:
     """Compare this many steps along random paths, without the scenario's bounds. An equal result proves nothing."""
-    begun_s = time.perf_counter()
-    bounded, own = _loaded(name, settings)
+    started_s = time.perf_counter()
+    bounded, node_options = _loaded(name, settings)
     setup = unbounded(bounded)
-    walks = RandomWalks(setup, program(node, setup, {**every_option(setup), "keeps_states": False}, own))
+    walks = RandomWalks(setup, program(node, setup, {**every_option(setup), "keeps_states": False}, node_options))
     verdict = Verdict.UNKNOWN
     message = f"equal on {steps:,} random steps, which proves nothing"
-    found = None
+    difference = None
     try:
-        found = walks.run(steps, seed, limits)
+        difference = walks.run(steps, seed, limits)
     except LimitReached as limit:
         message = f"{limit} after {walks.taken:,} random steps"
-    if found is not None:
+    if difference is not None:
         verdict = Verdict.VIOLATED
-        message = f"a difference after {len(found.history)} steps of one member; found by {walks.taken:,} random ones"
-    details = ComparisonDetails(node, walked=walks.taken, seed=seed, differences=[] if found is None else grouped([found]))
-    return _result(name, verdict, message, begun_s, details)
+        message = f"a difference after {len(difference.history)} steps of one member; found by {walks.taken:,} random ones"
+    details = ComparisonDetails(
+        node, walked=walks.taken, seed=seed, differences=[] if difference is None else grouped([difference])
+    )
+    return _result(name, verdict, message, started_s, details)
 
 
 def _loaded(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
-    """Return the setup of a scenario, and the options of its node. InvalidInput if it is a scenario of another system."""
+    """Return the setup of a Raft scenario, and the options of its node. Raises InvalidInput for another system."""
     scenario = load(name, settings)
     if scenario.system != "raft":
         raise InvalidInput(name, None, f"expected a scenario of the system raft, got one of {scenario.system}")
@@ -146,7 +162,7 @@ def _loaded(name: str, settings: Iterable[str]) -> tuple[Setup, Options]:
 
 
 def program(node: str, setup: Setup, options: Options, own: Options | None = None) -> Child:
-    """Return the program to compare. InvalidInput if the node is no program, or lacks the reference's options."""
+    """Return the process to compare. Raises InvalidInput if the node is not a process, or lacks the reference's options."""
     child = node_of(node, setup.members, options, own) if options.keys() <= options_of(node).keys() else None
     if not isinstance(child, Child):
         expected = "an implementation that returns its state as the reference does, and has its options"
@@ -154,21 +170,28 @@ def program(node: str, setup: Setup, options: Options, own: Options | None = Non
     return child
 
 
-def _result(name: str, verdict: Verdict, message: str, begun_s: float, details: ComparisonDetails) -> Result:
+def _result(name: str, verdict: Verdict, message: str, started_s: float, details: ComparisonDetails) -> Result:
     broken = AGREEMENT if verdict is Verdict.VIOLATED else None
-    return about(Result(name, KIND, verdict, broken, message, time.perf_counter() - begun_s, details), AGREEMENT)
+    return about(Result(name, KIND, verdict, broken, message, time.perf_counter() - started_s, details), AGREEMENT)
 
 
 def grouped(differences: Iterable[Difference]) -> list[DifferenceGroup]:
     """Group differences by the fields that differ, the most frequent first. Each has the first difference and some others."""
-    alike: dict[tuple[str, ...], list[Difference]] = defaultdict(list)
-    for each in differences:
-        alike[each.fields].append(each)
+    by_fields: dict[tuple[str, ...], list[Difference]] = defaultdict(list)
+    for difference in differences:
+        by_fields[difference.fields].append(difference)
     return [
-        DifferenceGroup(list(cause), len(found), _told(found[0]), [_told(each) for each in found[1 : OTHERS_MAX + 1]])
-        for cause, found in sorted(alike.items(), key=lambda item: -len(item[1]))
+        DifferenceGroup(list(cause), len(group), _told(group[0]), [_told(difference) for difference in group[1 : OTHERS_MAX + 1]])
+        for cause, group in sorted(by_fields.items(), key=lambda item: -len(item[1]))
     ]
 
 
-def _told(found: Difference) -> DifferingStep:
-    return DifferingStep(found.number, found.state, found.event, found.ours, found.theirs, list(found.history) or UNSET)
+def _told(difference: Difference) -> DifferingStep:
+    return DifferingStep(
+        difference.number,
+        difference.state,
+        difference.event,
+        difference.ours,
+        difference.theirs,
+        list(difference.history) or UNSET,
+    )

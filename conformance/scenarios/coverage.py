@@ -1,4 +1,9 @@
-"""What a search has covered: the properties that it has checked, and the bounds that have dropped steps."""
+"""Works out what an exploration has really established, so that its `holds` is never vacuous.
+
+A search is exhaustive only within its bounds, such as the number of messages in flight, and its budgets of faults. So the
+result (explore.py) lists each bound that has cut off steps, and each property that could not have failed. If the bounds let
+nothing happen, or a mere default has cut off steps, the verdict is `unknown`.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +24,7 @@ Search = Exploration | WholeExploration
 
 
 def bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> dict[str, SearchBound]:
-    """Describe the bounds and budgets that have dropped so many steps."""
+    """Describe the bounds and budgets that have dropped steps, under the names of the settings that raise them."""
     link_max = model.messages_max if model.link_max is None else model.link_max
     values = {MESSAGES: int(model.messages_max), LINK: int(link_max), **model.budgets, **model.bounds}
     counts: dict[str, int] = {}
@@ -28,62 +33,63 @@ def bounds(scenario: Scenario, model: Model, dropped: Mapping[str, int]) -> dict
         if value is not None and dropped.get(bound):
             name = model.set_by.get(bound, bound)
             counts[name] = counts.get(name, 0) + dropped[bound]
-            shown = scenario.size.get(name, value) if bound == MESSAGES else value  # it may be a multiple of its size
-            found[name] = SearchBound(value=shown, dropped=counts[name], is_size=name in scenario.size)
+            reported = scenario.size.get(name, value) if bound == MESSAGES else value  # it may be a multiple of its size
+            found[name] = SearchBound(value=reported, dropped=counts[name], is_size=name in scenario.size)
     return found
 
 
 def dropped_steps(exploration: Search) -> dict[str, int]:
-    """The steps that each bound and budget has dropped, or has replaced by others."""
+    """Count the steps that each bound and budget has dropped, or has replaced by others."""
     dropped = dict(exploration.statistics.dropped)
     (_, labels) = exploration.coverage()
     return dropped | {bound: dropped.get(bound, 0) + labels[bound] for bound in exploration.model.bounds}
 
 
 def property_ids(model: Model) -> list[str]:
-    """The ids of all that a model can violate."""
+    """Return the ids of all properties that a model can violate."""
     deadlock = () if model.may_end is None else (DEADLOCK,)
-    return [each.id for each in (*model.always, *deadlock, *model.sometimes, *model.recoverable, *model.eventually)]
+    return [property_.id for property_ in (*model.always, *deadlock, *model.sometimes, *model.recoverable, *model.eventually)]
 
 
 def inapplicable(scenario: Scenario, model: Model) -> dict[str, str]:
-    """The properties that no search of this model checks, each with the reason."""
-    found = dict.fromkeys(scenario.leaves_out, "the scenario leaves it out") | dict(model.not_guaranteed)
+    """Return the properties that no search of this model checks, each with the reason."""
+    reasons = dict.fromkeys(scenario.leaves_out, "the scenario leaves it out") | dict(model.not_guaranteed)
     components = len(model.component_names)
-    for each in (*model.always, *model.observable):
-        if (size := size_of(each, components)) > components:
-            found[each.id] = f"it is about {size} components, and the model has {components}"
-    return found
+    for property_ in (*model.always, *model.observable):
+        if (size := size_of(property_, components)) > components:
+            reasons[property_.id] = f"it is about {size} components, and the model has {components}"
+    return reasons
 
 
 def checked(scenario: Scenario, exploration: Search) -> tuple[dict[str, Verdict], dict[str, str]]:
-    """The verdict of each property after a complete search without a violation, and the others with what they lack."""
+    """Return the verdicts after a complete search without a violation, and the unchecked properties with the reasons."""
     model = exploration.model
-    not_judged = inapplicable(scenario, model)
-    not_judged |= {id_: "its `when` is true in no state" for id_, applies in exploration.applies.items() if not applies}
+    unchecked = inapplicable(scenario, model)
+    unchecked |= {id_: "its `when` is true in no state" for id_, applies in exploration.applies.items() if not applies}
     events, _ = exploration.coverage()
-    for certain in model.eventually:  # an event may not exist at this size, but one that is misspelt would count as fair
-        for name in sorted({*certain.unfair} - events.keys()):
+    for goal in model.eventually:  # an event may not exist at this size, but one that is misspelt would count as fair
+        for name in sorted({*goal.unfair} - events.keys()):
             if hint := similar(name, events):
-                not_judged[certain.id] = f"its `unfair` has {name}, which is no event{hint}"
-    missed = {each.id for each in model.sometimes} - exploration.witnessed.keys()
-    ids = [id_ for id_ in property_ids(model) if id_ not in not_judged]
-    return {id_: Verdict.VIOLATED if id_ in missed else Verdict.HOLDS for id_ in ids}, not_judged
+                unchecked[goal.id] = f"its `unfair` has {name}, which is no event{hint}"
+    missed = {witness.id for witness in model.sometimes} - exploration.witnessed.keys()
+    ids = [id_ for id_ in property_ids(model) if id_ not in unchecked]
+    return {id_: Verdict.VIOLATED if id_ in missed else Verdict.HOLDS for id_ in ids}, unchecked
 
 
 def too_narrow(scenario: Scenario, exploration: Search, *, is_violated: bool) -> str | None:
-    """Why the bounds of a complete search were too narrow to say anything about the system; None if they were not.
+    """Return why the bounds of a complete search were too narrow to say anything about the system, or None.
 
-    Results hold within the bounds that a model has chosen. These are not chosen: a default, and one that rules out a step in
-    every state. If liveness `is_violated` because nothing happens, and no bound is the cause, that is a result.
+    A result holds within the bounds that the author of a model has chosen. A default is no such choice, nor is a bound that
+    rules out a step in every state. If liveness `is_violated` because nothing happens, and no bound is the cause, that is a
+    result.
     """
     model = exploration.model
-    found = exploration.statistics
+    statistics = exploration.statistics
     dropped = bounds(scenario, model, dropped_steps(exploration))
-    if found.distinct == 1 and (found.outside or not is_violated) and _stands_still(model):
+    if statistics.distinct == 1 and (statistics.outside or not is_violated) and _stands_still(model):
         names = ", ".join(f"{name}={bound.value}" for name, bound in dropped.items())
         return "no step changes the initial state" + (f" within {names}" if names else ": expected an event that is enabled")
-    if isinstance(exploration, Exploration) and (count := found.dropped.get(MESSAGES)):
+    if isinstance(exploration, Exploration) and (count := statistics.dropped.get(MESSAGES)):
         if isinstance(model.messages_max, Default):
             return f"the default messages_max={model.messages_max} dropped {count:,} steps: set it in the model"
         if is_own(scenario.system) and (sent := exploration.steps.most_sent()) > model.messages_max:
@@ -92,6 +98,6 @@ def too_narrow(scenario: Scenario, exploration: Search, *, is_violated: bool) ->
 
 
 def _stands_still(model: Model) -> bool:
-    """Whether the initial state has no other successor. Under symmetry, its renamed images count as one state with it."""
+    """Return whether the initial state has no other successor. The count of states cannot tell, as symmetry merges some."""
     first = first_state(model)
     return all(reached == first for _, reached in successors(model, first))

@@ -1,4 +1,12 @@
-"""`kubeproof explore`: visit all states of a scenario, compare the outcome with the expected one, and keep a counterexample."""
+"""The entry point of `kubeproof explore`: model-checks one scenario, and assembles the result.
+
+`explore_scenario` builds the model and visits all its states (conformance/explore), with a checkpoint and cached steps if
+requested. A violation is saved as a Run that `kubeproof replay` can repeat. So is each reached *hazard*: a harmful situation
+that the system does not promise to prevent, which is reported but is no violation unless the user forbids it.
+
+The explored steps are then checked against the specifications that the scenario refines (refine.py), and so are their liveness
+goals (goals.py). Finally the outcome and the number of states are compared with those that the scenario expects.
+"""
 
 from __future__ import annotations
 
@@ -80,11 +88,11 @@ class How:
 
 
 class Violation(NamedTuple):
-    """A property that does not hold, and a path that shows it.
+    """A violated property with its counterexample.
 
-    Its last state violates a safety property. A property of recovery or liveness is violated after the last state, or in a run
-    that repeats `loop` forever. That `needs_all_steps`: one that was dropped might lead to the goal. If the goal is that
-    of a theorem, `refines` has its specification.
+    For a safety property, the last state of `way` is the bad one. A property of recovery or liveness is violated after that
+    state, or in a run that repeats `loop` forever. Such a violation `needs_all_steps`: one that a bound has dropped might lead
+    to the goal. If the goal is that of a theorem, `refines` has its specification.
     """
 
     property: str
@@ -97,7 +105,7 @@ class Violation(NamedTuple):
 
 
 class NotShown(Exception):
-    """A property does not hold, and a limit was reached before a path was found that shows it."""
+    """A property is violated, but a limit was reached before a counterexample was reconstructed."""
 
     def __init__(self, broken: Broken, limit: LimitReached) -> None:
         sentence = f"{broken.property.sentence} Violated after {steps_text(broken.depth)}, without a counterexample: {limit}."
@@ -125,22 +133,24 @@ def explore(name: str, settings: Iterable[str], limits: Limits, how: How = How()
 
 def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = How()) -> Result:
     """Explore a scenario. `name` is its name in the result."""
-    begun = time.perf_counter()
+    started = time.perf_counter()
     scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *how.forbids])
     model = scenario.model()
-    mappings = [each for each in how.refines if names_file(each)]
-    judge = _judge(scenario.refines, [each for each in how.refines if each not in mappings], model)
-    goals = _list_goals(scenario, [each for each in how.refines if each not in mappings], model)
+    mapping_files = [spec for spec in how.refines if names_file(spec)]
+    requested_specs = [spec for spec in how.refines if spec not in mapping_files]
+    check_refinement = _judge(scenario.refines, requested_specs, model)
+    goals = _list_goals(scenario, requested_specs, model)
     checkpoint = _checkpoint(scenario, how)
     is_custom = is_own(scenario.system)
     exploration = _exploration(name, symmetry.tested(model) if is_custom else model, limits, how, checkpoint)
+    # Only the compiled search has tables of local steps, which a checkpoint or the disk cache can restore.
     tables = exploration if isinstance(exploration, Exploration) else None
     resumed = checkpoint is not None and tables is not None and checkpoint.resume(tables)
     keeps_steps = how.keeps_own_steps if is_custom else how.keeps_steps and not (scenario.node and is_program(scenario.node))
     key = saving.key_of(scenario.code(), *scenario.identity()) if keeps_steps and tables else ""
     recalled = known_steps.recall(key, tables.steps) if key and tables and not resumed else 0
     specs = [*dict.fromkeys((*scenario.refines, *how.refines))]
-    found = Findings(not_judged=coverage.inapplicable(scenario, model))
+    findings = Findings(not_judged=coverage.inapplicable(scenario, model))
     is_finished = True
     try:
         violation = _explore(exploration, limits)
@@ -152,41 +162,46 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         lacking = coverage.too_narrow(scenario, exploration, is_violated=is_violated) if _is_exhausted(violation) else None
         if violation is None or lacking:
             confirm(model, None)
-            _conclude(found, scenario, exploration, lacking)
-            found.details |= _observed(name, scenario, exploration, limits)
+            _conclude(findings, scenario, exploration, lacking)
+            findings.details |= _observed(name, scenario, exploration, limits)
         else:
-            found.details |= evidence(name, scenario, model, violation)
-            found.violate(violation.property, message_of(model, violation))
-        judge(found, exploration, limits)
-        for mapping in mappings:
-            _compare(found, name, scenario, exploration, mapping, limits)
-        if found.details.complete:
-            refined = [map_for(spec, model) for spec in specs if spec not in mappings and spec in found.properties]
-            _check_goals(found, name, scenario, refined, exploration, limits)
-        if found.verdict is Verdict.HOLDS and not found.properties:
-            found.verdict = Verdict.UNKNOWN
-            found.message = NOTHING_TO_CHECK
+            findings.details |= evidence(name, scenario, model, violation)
+            findings.violate(violation.property, message_of(model, violation))
+        check_refinement(findings, exploration, limits)
+        for mapping in mapping_files:
+            _compare(findings, name, scenario, exploration, mapping, limits)
+        if findings.details.complete:
+            refined = [map_for(spec, model) for spec in specs if spec not in mapping_files and spec in findings.properties]
+            _check_goals(findings, name, scenario, refined, exploration, limits)
+        if findings.verdict is Verdict.HOLDS and not findings.properties:
+            findings.verdict = Verdict.UNKNOWN
+            findings.message = NOTHING_TO_CHECK
     except NotShown as violated:
-        found.violate(violated.broken.property.id, str(violated))
-        found.details.steps = violated.broken.depth
-        found.not_judged |= dict.fromkeys(specs, str(violated.limit))
+        findings.violate(violated.broken.property.id, str(violated))
+        findings.details.steps = violated.broken.depth
+        findings.not_judged |= dict.fromkeys(specs, str(violated.limit))
         is_finished = False  # the checkpoint stays, for a search with more time
     except (LimitReached, WorkerLost) as limit:
-        if found.verdict is Verdict.HOLDS:
-            found.verdict, found.message = Verdict.UNKNOWN, _describe_limit(limit, found, exploration)
-            found.details |= _observed(name, scenario, exploration, Limits())  # what was seen is near the beginning
+        if findings.verdict is Verdict.HOLDS:
+            findings.verdict = Verdict.UNKNOWN
+            findings.message = _describe_limit(limit, findings, exploration)
+            # The hazards found so far are at a small depth, so their paths are reconstructed without a limit.
+            findings.details |= _observed(name, scenario, exploration, Limits())
             is_finished = False
         else:
-            found.not_judged |= dict.fromkeys(specs, str(limit))
+            findings.not_judged |= dict.fromkeys(specs, str(limit))
     if checkpoint is not None and is_finished:
         checkpoint.forget()
-    computed, seconds = (tables.steps.computed, tables.learning_s) if tables else (exploration.statistics.generated, 0.0)
+    computed = tables.steps.computed if tables else exploration.statistics.generated
+    seconds = tables.learning_s if tables else 0.0
     if key and tables and computed > recalled:
         known_steps.keep(key, tables.steps)
     as_pinned = scenario.pinned() in (None, exploration.statistics.distinct)
-    as_expected = as_pinned and scenario.expects(found.verdict, found.broken) and found.not_judged.keys().isdisjoint(specs)
-    found.details.bounds = coverage.bounds(scenario, model, coverage.dropped_steps(exploration))
-    found.details |= _figures(exploration) | ExplorationDetails(
+    as_expected = (
+        as_pinned and scenario.expects(findings.verdict, findings.broken) and findings.not_judged.keys().isdisjoint(specs)
+    )
+    findings.details.bounds = coverage.bounds(scenario, model, coverage.dropped_steps(exploration))
+    findings.details |= _figures(exploration) | ExplorationDetails(
         resumed=resumed,
         local_steps=computed - recalled,
         local_step_seconds=round(seconds, 3),
@@ -195,14 +210,14 @@ def explore_scenario(name: str, scenario: Scenario, limits: Limits, how: How = H
         as_expected=as_expected,
     )
     if release := scenario.find_release():
-        found.details.release = release.label
-    return found.result(name, [*coverage.property_ids(model), *specs, *goals], time.perf_counter() - begun)
+        findings.details.release = release.label
+    return findings.result(name, [*coverage.property_ids(model), *specs, *goals], time.perf_counter() - started)
 
 
-def _list_goals(scenario: Scenario, asked: Iterable[str], model: Model) -> list[str]:
+def _list_goals(scenario: Scenario, requested: Iterable[str], model: Model) -> list[str]:
     """Return the goals that apply to a scenario. Raises InvalidInput if it forbids or leaves out another one."""
     goals: list[str] = []
-    for spec in dict.fromkeys((*scenario.refines, *asked)):
+    for spec in dict.fromkeys((*scenario.refines, *requested)):
         with suppress(InvalidInput):  # The result says why the specification does not apply.
             goals += list_theorems(map_for(spec, model))
     for field, ids in ("forbid", scenario.forbid), ("leaves_out", scenario.leaves_out):
@@ -213,14 +228,14 @@ def _list_goals(scenario: Scenario, asked: Iterable[str], model: Model) -> list[
     return goals
 
 
-def _describe_limit(limit: Exception, found: Findings, search: Search) -> str:
-    if found.details.complete:
+def _describe_limit(limit: Exception, findings: Findings, search: Search) -> str:
+    if findings.details.complete:
         return f"{limit} before all steps and goals were checked: raise it, or explore a smaller size"
     return f"{limit} at depth {search.statistics.depth}"
 
 
 def _is_exhausted(violation: Violation | None) -> bool:
-    """Whether the search has visited all states, so that its outcome depends on the steps that bounds have dropped."""
+    """Return whether the search has visited all states, so that its outcome depends on the steps that bounds have dropped."""
     return violation is None or violation.needs_all_steps
 
 
@@ -269,29 +284,33 @@ def _explore(exploration: Search, limits: Limits) -> Violation | None:
             return Violation(broken.property.id, broken.property.sentence, exploration.way_to(broken.state), [], True)
         numbered = exploration.stored is not None
         try:
-            wrong, way = (broken.property, way_to(exploration, broken.state)) if numbered else shortest(model, limits)
+            violated, way = (broken.property, way_to(exploration, broken.state)) if numbered else shortest(model, limits)
         except LimitReached as limit:
             raise NotShown(broken, limit) from None
-        return Violation(wrong.id, wrong.sentence, way, [], wrong in model.always)
+        return Violation(violated.id, violated.sentence, way, [], violated in model.always)
     return None
 
 
 def _observed(name: str, scenario: Scenario, exploration: Search, limits: Limits) -> ExplorationDetails:
-    """For each observable situation a shortest path with its Run, or None if it was not seen."""
+    """List each hazard of the model, with a shortest path and its Run if the search has reached it."""
     model = exploration.model
-    found = []
-    for each in model.observable:
-        if (each.components or 0) > len(model.component_names):
+    hazards = []
+    for situation in model.observable:
+        if (situation.components or 0) > len(model.component_names):
             continue
-        hazard = ExploredHazard(each.id, _deny(each.sentence), prevention=model.preventions.get(each.id))
-        if each.id in exploration.witnessed:
-            alone = replace(model, always=(each,), may_end=None, sometimes=(), observable=(), recoverable=(), eventually=())
-            way = exploration.way_to_witness(each.id) if isinstance(exploration, WholeExploration) else shortest(alone, limits)[1]
-            path = _kept(name, f"-{each.id}", msgspec.structs.replace(scenario, forbid=[each.id]), model, way)
-            hazard.sentence = each.sentence
+        hazard = ExploredHazard(situation.id, _deny(situation.sentence), prevention=model.preventions.get(situation.id))
+        if situation.id in exploration.witnessed:
+            alone = replace(model, always=(situation,), may_end=None, sometimes=(), observable=(), recoverable=(), eventually=())
+            way = (
+                exploration.way_to_witness(situation.id)
+                if isinstance(exploration, WholeExploration)
+                else shortest(alone, limits)[1]
+            )
+            path = _kept(name, f"-{situation.id}", msgspec.structs.replace(scenario, forbid=[situation.id]), model, way)
+            hazard.sentence = situation.sentence
             _attach_run(hazard, name, scenario, model, way, path)
-        found.append(hazard)
-    return ExplorationDetails(observable=found or UNSET)
+        hazards.append(hazard)
+    return ExplorationDetails(observable=hazards or UNSET)
 
 
 def _attach_run(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, way: Way, path: Path) -> None:
@@ -312,90 +331,95 @@ def _deny(sentence: str) -> str:
     return f"In no explored state is it true that {sentence[0].lower() + sentence[1:] if is_ordinary else sentence}"
 
 
-def _conclude(found: Findings, scenario: Scenario, exploration: Search, lacking: str | None) -> None:
-    """Judge a complete search without a violation: by what it is `lacking`, by its pinned count, and by its witnesses."""
-    found.details.complete = True
+def _conclude(findings: Findings, scenario: Scenario, exploration: Search, lacking: str | None) -> None:
+    """Set the verdict of a complete search without a violation, from what it is `lacking`, its pinned count and its witnesses."""
+    findings.details.complete = True
     if exploration.model.validate is not None:
         exploration.model.validate(exploration.taken_steps())
     if lacking:
-        found.verdict = Verdict.UNKNOWN
-        found.message = lacking
+        findings.verdict = Verdict.UNKNOWN
+        findings.message = lacking
         return
-    found.properties, found.not_judged = coverage.checked(scenario, exploration)
+    findings.properties, findings.not_judged = coverage.checked(scenario, exploration)
     pinned = scenario.pinned()
     distinct = exploration.statistics.distinct
-    missed = [id_ for id_, verdict in found.properties.items() if verdict is Verdict.VIOLATED]
+    missed = [id_ for id_, verdict in findings.properties.items() if verdict is Verdict.VIOLATED]
     if pinned not in (None, distinct):
-        found.violate(NOT_AS_PINNED, f"expected {pinned} states at this size, got {distinct}")
+        findings.violate(NOT_AS_PINNED, f"expected {pinned} states at this size, got {distinct}")
     elif missed:
-        found.verdict, found.broken, found.message = Verdict.VIOLATED, NOT_WITNESSED, f"never reached: {', '.join(missed)}"
+        findings.verdict = Verdict.VIOLATED
+        findings.broken = NOT_WITNESSED
+        findings.message = f"never reached: {', '.join(missed)}"
     elif scenario.expected is Verdict.VIOLATED:
-        found.message = f"expected a violation of {scenario.property or 'a property'}, found none"
+        findings.message = f"expected a violation of {scenario.property or 'a property'}, found none"
 
 
-def _judge(own: Iterable[str], asked: Iterable[str], model: Model) -> Callable[[Findings, Search, Limits], None]:
-    """Make the function that checks the local steps taken against specifications: the scenario's `own`, and those `asked` for.
+def _judge(own: Iterable[str], requested: Iterable[str], model: Model) -> Callable[[Findings, Search, Limits], None]:
+    """Make the function that checks the explored steps against specifications: the scenario's `own`, and the `requested` ones.
 
-    A specification that does not apply to the model is not judged. If all else holds, one that was asked for raises InvalidInput
-    instead.
+    A specification that does not apply to the model is reported as not checked. If all else holds, a requested one raises
+    InvalidInput instead.
     """
-    for name in asked:
+    # This rejects a specification that does not apply before the search starts.
+    for name in requested:
         map_for(name, model)
 
-    def judge(found: Findings, exploration: Search, limits: Limits) -> None:
+    def judge(findings: Findings, exploration: Search, limits: Limits) -> None:
         sentences: list[str] = []
         refines: dict[str, RefinementCounts] = {}
-        for name in dict.fromkeys((*own, *asked)):
+        for name in dict.fromkeys((*own, *requested)):
             try:
                 refined = refine(map_for(name, model), model, exploration.taken_steps(), limits)
             except InvalidInput as problem:
-                if found.verdict is Verdict.HOLDS and name in asked:
+                if findings.verdict is Verdict.HOLDS and name in requested:
                     raise
-                found.not_judged[name] = str(problem)
+                findings.not_judged[name] = str(problem)
                 continue
             refines[name] = refined.details()
             if refined.refused:
                 lines = refined.described(model)
                 sentences += [f"{len(refined.refused)} local steps are no steps of {name}: {lines[-1]}.", *lines]
-                found.properties[name] = Verdict.VIOLATED
-            elif found.details.complete and found.verdict is not Verdict.UNKNOWN:
-                found.properties[name] = Verdict.HOLDS
+                findings.properties[name] = Verdict.VIOLATED
+            elif findings.details.complete and findings.verdict is not Verdict.UNKNOWN:
+                findings.properties[name] = Verdict.HOLDS
         if refines:
-            found.details.refines = refines
-        if found.verdict is Verdict.HOLDS and sentences:
-            found.verdict, found.broken, found.message = Verdict.VIOLATED, NOT_REFINED, sentences[0]
-            found.details.evidence = [Evidence(None, None, sentence) for sentence in sentences]
+            findings.details.refines = refines
+        if findings.verdict is Verdict.HOLDS and sentences:
+            findings.verdict = Verdict.VIOLATED
+            findings.broken = NOT_REFINED
+            findings.message = sentences[0]
+            findings.details.evidence = [Evidence(None, None, sentence) for sentence in sentences]
 
     return judge
 
 
-def _compare(found: Findings, name: str, scenario: Scenario, search: Search, file: str, limits: Limits) -> None:
+def _compare(findings: Findings, name: str, scenario: Scenario, search: Search, file: str, limits: Limits) -> None:
     """Check a model that holds so far against the specification of a user's mapping."""
-    if found.verdict is not Verdict.HOLDS:
+    if findings.verdict is not Verdict.HOLDS:
         return
     model = search.model
     with import_mapping(file) as mapping:
         compared = compare(mapping, model, limits)
         if not compared.problem:
-            _check_goals(found, name, scenario, [mapping], search, limits)
+            _check_goals(findings, name, scenario, [mapping], search, limits)
     spec = mapping.specification.name
-    found.details.refines = (found.details.refines or {}) | {file: compared.details()}
+    findings.details.refines = (findings.details.refines or {}) | {file: compared.details()}
     if compared.problem:
-        found.details |= evidence(name, scenario, model, Violation(NOT_REFINED, "", compared.way, [], False))
-        found.details.replay = UNSET  # a replay has no mapping, so it would not find this
-        found.verdict = Verdict.VIOLATED
-        found.broken = NOT_REFINED
-        found.message = f"The model departs from {spec} after {steps_text(len(compared.way))}: {compared.problem}."
-        found.properties[file] = Verdict.VIOLATED
+        findings.details |= evidence(name, scenario, model, Violation(NOT_REFINED, "", compared.way, [], False))
+        findings.details.replay = UNSET  # a replay has no mapping, so it would not find this
+        findings.verdict = Verdict.VIOLATED
+        findings.broken = NOT_REFINED
+        findings.message = f"The model departs from {spec} after {steps_text(len(compared.way))}: {compared.problem}."
+        findings.properties[file] = Verdict.VIOLATED
     elif any(compared.actions.values()):
-        found.properties[file] = Verdict.HOLDS
-    elif found.verdict is Verdict.HOLDS:
-        found.verdict = Verdict.UNKNOWN
-        found.message = f"{file} maps all states to the same one, so {spec} binds no step"
+        findings.properties[file] = Verdict.HOLDS
+    elif findings.verdict is Verdict.HOLDS:
+        findings.verdict = Verdict.UNKNOWN
+        findings.message = f"{file} maps all states to the same one, so {spec} binds no step"
 
 
 def _check_goals(
-    found: Findings,
+    findings: Findings,
     name: str,
     scenario: Scenario,
     mappings: Sequence[RefinementMap | StateMapping],
@@ -416,33 +440,34 @@ def _check_goals(
             violation = lasso and Violation(id_, theorem.sentence, *lasso, False, True, (mapping.specification.name,))
             hazard = None if id_ in scenario.forbid else _find_hazard(mapping, theorem.name, search.model)
             if unchecked:
-                found.not_judged[id_] = unchecked
-                if is_open and found.verdict is Verdict.HOLDS:
-                    found.verdict = Verdict.UNKNOWN
-                    found.message = f"{id_} was not checked, as {unchecked}: {TO_GO_ON}"
+                findings.not_judged[id_] = unchecked
+                if is_open and findings.verdict is Verdict.HOLDS:
+                    findings.verdict = Verdict.UNKNOWN
+                    findings.message = f"{id_} was not checked, as {unchecked}: {TO_GO_ON}"
             elif hazard is not None:
-                found.not_judged[id_] = f"Kubernetes as released does not guarantee it: see the hazard {hazard}"
+                findings.not_judged[id_] = f"Kubernetes as released does not guarantee it: see the hazard {hazard}"
                 entry = ExploredHazard(id_, f"No explored run misses this goal: {theorem.sentence}")
                 entry.prevention = search.model.preventions.get(hazard)
                 if violation:
                     _attach_missed_goal(entry, name, scenario, search.model, violation)
-                found.details.observable = [*(found.details.observable or ()), entry]
+                findings.details.observable = [*(findings.details.observable or ()), entry]
             elif violation is None:
-                found.properties[id_] = Verdict.HOLDS
-            elif found.broken in outcomes:
-                found.properties[id_] = Verdict.VIOLATED
+                findings.properties[id_] = Verdict.HOLDS
+            elif findings.broken in outcomes:
+                # An earlier goal has already supplied the verdict and the counterexample.
+                findings.properties[id_] = Verdict.VIOLATED
             else:
-                found.details |= evidence(name, scenario, search.model, violation)
+                findings.details |= evidence(name, scenario, search.model, violation)
                 if isinstance(mapping, StateMapping):
-                    found.details.replay = UNSET  # A replay imports no mapping, so it would not find this.
+                    findings.details.replay = UNSET  # A replay imports no mapping, so it would not find this.
                 ending = "a fair loop follows" if violation.loop else "no step has to follow"
-                found.violate(id_, f"{theorem.sentence} Violated after {steps_text(len(violation.way))}: {ending}.")
+                findings.violate(id_, f"{theorem.sentence} Violated after {steps_text(len(violation.way))}: {ending}.")
 
 
 def _find_hazard(mapping: RefinementMap | StateMapping, theorem: str, model: Model) -> str | None:
     """Return a hazard of the model that refutes a theorem."""
     refuting = mapping.hazards.get(theorem, ()) if isinstance(mapping, RefinementMap) else ()
-    return next((each.id for each in model.observable if each.id in refuting), None)
+    return next((hazard.id for hazard in model.observable if hazard.id in refuting), None)
 
 
 def _attach_missed_goal(hazard: ExploredHazard, name: str, scenario: Scenario, model: Model, missed: Violation) -> None:
@@ -482,8 +507,8 @@ def _never(counts: Counter[str]) -> list[str]:
 
 def message_of(model: Model, violation: Violation) -> str:
     """Return what should hold, after how many steps it does not, and for which objects if the model names them."""
-    told = recorded.narrated(model, violation.way)
-    conflict = f": {told[-1].conflict}" if told and told[-1].conflict else ""
+    narration = recorded.narrated(model, violation.way)
+    conflict = f": {narration[-1].conflict}" if narration and narration[-1].conflict else ""
     return f"{violation.sentence} Violated after {steps_text(len(violation.way))}{conflict}."
 
 
@@ -494,8 +519,10 @@ def evidence(name: str, scenario: Scenario, model: Model, violation: Violation) 
     path = _kept(name, "", scenario, model, way, violation.refines)
     if model.record is not None:
         wanted = Verdict.VIOLATED if violation.is_safety else Verdict.HOLDS
-        judged = check_file(str(path), "run", Limits())
-        assert judged.verdict is wanted, f"the trace checker says {judged.verdict} of the counterexample {path}: {judged.message}"
+        checked = check_file(str(path), "run", Limits())
+        assert checked.verdict is wanted, (
+            f"the trace checker says {checked.verdict} of the counterexample {path}: {checked.message}"
+        )
     return ExplorationDetails(
         steps=len(violation.way),
         loop=len(violation.loop) or UNSET,
@@ -517,9 +544,9 @@ def _kept(name: str, suffix: str, scenario: Scenario, model: Model, way: Way, re
 
 
 def _place(model: Model, way: Way) -> LastStep | None:
-    """The actor, the number and the line in the Run of the last step, if the model words its steps and each is a line."""
-    told = recorded.narrated(model, way) if model.record is None else ()
-    return LastStep(told[-1].actor, step=len(way), line=len(way) + 1) if told else None
+    """Return the actor, the number and the line in the Run of the last step, if each step is narrated and is one line."""
+    narration = recorded.narrated(model, way) if model.record is None else ()
+    return LastStep(narration[-1].actor, step=len(way), line=len(way) + 1) if narration else None
 
 
 def _replay(name: str, scenario: Scenario, path: Path) -> str:
@@ -527,6 +554,6 @@ def _replay(name: str, scenario: Scenario, path: Path) -> str:
 
 
 def _needed(name: str, scenario: Scenario) -> tuple[str, ...]:
-    """The options without which the Run cannot be replayed."""
+    """Return the options without which the Run cannot be replayed."""
     node = () if scenario.node is None else ("--node", scenario.node)
     return (*node, "--model", name) if is_own(scenario.system) else node

@@ -1,4 +1,9 @@
-"""`kubeproof explore failover --all`: one exploration for each workload and fault."""
+"""`kubeproof explore failover --all`: the table of what each failure of the control plane can do to each kind of workload.
+
+Rows are workloads and columns are faults. Each cell is a separate exploration of the failover model
+(systems/kubernetes/model/failover), whose result lists the *hazards* that it reaches: harmful situations that Kubernetes does
+not rule out. This module selects the cells and explores one at a time; the command line prints them.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ from kubeproof.conformance.systems.kubernetes.model.failover.properties import H
 from kubeproof.conformance.systems.kubernetes.model.failover.workloads import WORKLOADS
 from kubeproof.conformance.systems.kubernetes.rules.guarantees import translate_id
 
-FAULTS = (faults.NONE, *[each for each in faults.NAMES if each != faults.NONE])
+FAULTS = (faults.NONE, *[fault for fault in faults.NAMES if fault != faults.NONE])
 """The columns. The first one tells which hazards need no fault at all."""
 SMALLER = {"cronjob": ("deletions=0",)}
 """Settings that keep a row fast, unless the user overrides them. The row of Jobs covers the deletion of a Job's pod."""
@@ -48,7 +53,7 @@ class Table:
             raise InvalidInput("--all", None, f"expected a scenario of the system failover, got one of {scenario.system}")
         if scenario.forbid:
             raise InvalidInput("--all", None, f"expected --forbid instead of `forbid` in {name}, as cells have different hazards")
-        forbids = tuple([translate_id(each, HAZARDS) for each in how.forbids])
+        forbids = tuple([translate_id(id_, HAZARDS) for id_ in how.forbids])
         for hazard in forbids:
             if hazard not in HAZARDS:
                 raise InvalidInput("--forbid", None, unknown_value(hazard, HAZARDS))
@@ -63,15 +68,17 @@ class Table:
         """Explore one cell. Its result has the `workload` and the `fault`."""
         cell = self.cells[subject]
         settings = (*SMALLER.get(cell.workload, ()), *self.settings, *cell.settings)
-        own = {each.id for each in load(self.name, settings).model().observable}
-        how = replace(self._how, forbids=tuple([each for each in self._how.forbids if each in own]))
+        own = {hazard.id for hazard in load(self.name, settings).model().observable}
+        how = replace(self._how, forbids=tuple([id_ for id_ in self._how.forbids if id_ in own]))
         result = explore(self.name, settings, limits, how)
         details = ExplorationDetails(workload=cell.workload, fault=cell.fault) | result.details
         return replace(result, subject=subject, details=details)
 
 
 def _select_cells(settings: Sequence[str]) -> Iterator[Cell]:
-    given = {key: value for key, _, value in [each.partition("=") for each in settings]}
-    for workload in [given["workload"]] if given.get("workload") else WORKLOADS:
-        for fault in [given["fault"]] if "fault" in given else FAULTS:
+    given = {key: value for key, _, value in [setting.partition("=") for setting in settings]}
+    rows = [given["workload"]] if given.get("workload") else [*WORKLOADS]
+    columns = [given["fault"]] if "fault" in given else [*FAULTS]
+    for workload in rows:
+        for fault in columns:
             yield Cell(workload, fault)

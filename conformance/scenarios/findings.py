@@ -1,4 +1,8 @@
-"""What an exploration has found so far, and the result that follows from it."""
+"""The mutable builder of the result of `kubeproof explore`.
+
+The search, the refinement check and the liveness check each add their verdicts (explore.py, walk.py). A violation or a limit
+can end them early, so any property without a verdict is finally reported as not checked, with the reason.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,7 @@ from kubeproof.conformance.run.verdict import Details, Result, Verdict
 
 @dataclass(slots=True)
 class Findings:
-    """The verdict with the `broken` property, the verdict of each checked property, and what others are lacking."""
+    """The overall verdict with the `broken` property, the verdict of each checked property, and why others were not checked."""
 
     verdict: Verdict = Verdict.HOLDS
     broken: str | None = None
@@ -31,9 +35,9 @@ class Findings:
         self.properties[id_] = Verdict.VIOLATED
 
     def result(self, name: str, ids: Iterable[str], seconds: float) -> Result:
-        """Make the result. Those of the properties `ids` about which nothing was found are not judged."""
+        """Make the result. Those of the properties `ids` that have no verdict are listed as not checked."""
         cause = self.message if self.broken is None else f"{self.broken} is violated"
         lacking = dict.fromkeys(ids, f"{ENDED_EARLY}: {cause}") | self.not_judged
-        not_judged = {id_: why for id_, why in lacking.items() if id_ not in self.properties}
-        judged = Details(properties=dict(self.properties), not_judged=not_judged)
-        return Result(name, "exploration", self.verdict, self.broken, self.message, seconds, self.details | judged)
+        unchecked = {id_: why for id_, why in lacking.items() if id_ not in self.properties}
+        verdicts = Details(properties=dict(self.properties), not_judged=unchecked)
+        return Result(name, "exploration", self.verdict, self.broken, self.message, seconds, self.details | verdicts)

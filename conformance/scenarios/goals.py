@@ -1,4 +1,10 @@
-"""Checks the goals of liveness theorems for the specifications that a scenario refines, and again for a replayed run."""
+"""Builds the state graph on which `kubeproof explore` checks the liveness theorems of specifications.
+
+A theorem's *goal* is what must eventually happen, and a counterexample is a fair run that misses it (refinement/goals.py).
+Finding one needs all states with their edges, which a normal search does not keep. So small graphs are rebuilt in plain Python,
+larger ones by the compiled search, and beyond STATES_MAX the goals are reported as not checked. `kubeproof replay` uses the
+same check on a single path.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +74,7 @@ def _check_explored(mappings: Sequence[AnyMapping], search: Exploration, limits:
 
 
 def misses_goal(mapping: RefinementMap, model: Model, way: Way, limits: Limits) -> bool:
-    """Whether a fair run through the states of a path misses the goal of a theorem. Raises LimitReached."""
+    """Return whether a fair run through the states of a path misses the goal of a theorem. Raises LimitReached."""
     return any(outcome.lasso is not None for outcome in _check_path(mapping, model, way, limits).values())
 
 

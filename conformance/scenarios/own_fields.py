@@ -1,4 +1,8 @@
-"""Checks the fields of a custom model. The explorer would ignore many wrong values, and report that the model holds."""
+"""Validates the fields of a `Model` that a user has written for `kubeproof explore --model`.
+
+`Model` is a plain dataclass, and the explorer would silently ignore many wrong values, such as a string in place of a tuple of
+budgets, and report that the model holds. own_system.py turns the first problem found here into an error message.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +27,7 @@ SEQUENCES = {
 
 
 def first_problem(model: Model) -> str | None:
-    """The first wrong field, with what is expected. Each check relies on those before it."""
+    """Describe the first wrong field with what is expected, or return None. Each check relies on those before it."""
     checks = _types, _bounds, _properties, _joint_events, _symmetry
     return next((problem for check in checks for problem in check(model)), None)
 
@@ -31,7 +35,7 @@ def first_problem(model: Model) -> str | None:
 def _types(model: Model) -> Iterator[str]:
     for field, type_ in SEQUENCES.items():
         value = getattr(model, field)
-        if not isinstance(value, tuple | list) or not all(isinstance(each, type_) for each in value):
+        if not isinstance(value, tuple | list) or not all(isinstance(item, type_) for item in value):
             yield _wrong(field, f"a tuple of {type_.__name__}, such as ({type_.__name__}(...),)", value)
     for field in ("budgets", "bounds", "set_by"):
         if not isinstance(value := getattr(model, field), Mapping):
@@ -46,7 +50,8 @@ def _bounds(model: Model) -> Iterator[str]:
     optional = {"link_max": model.link_max, **{f"budgets: {name}": value for name, value in model.budgets.items()}}
     numbers = {"messages_max": model.messages_max, "chain_max": model.chain_max}
     numbers |= {f"bounds: {name}": value for name, value in model.bounds.items()}
-    for field, value in (numbers | {field: value for field, value in optional.items() if value is not None}).items():
+    numbers |= {field: value for field, value in optional.items() if value is not None}
+    for field, value in numbers.items():
         if not isinstance(value, int) or value < 0:
             yield _wrong(field, "a whole number from 0 on", value)
     if model.link_max is not None and model.network is not Network.FIFO:
@@ -54,38 +59,38 @@ def _bounds(model: Model) -> Iterator[str]:
 
 
 def _properties(model: Model) -> Iterator[str]:
-    for each in (*model.always, *model.sometimes, *model.observable):
-        if each.components is not None and (type(each.components) is not int or each.components < 1):
-            yield _wrong(f"{each.id}: components", "how many local states it is given: 1, 2, or None for all", each.components)
-        if not callable(each.holds):
-            yield _wrong(f"{each.id}: holds", "a function", each.holds)
+    for item in (*model.always, *model.sometimes, *model.observable):
+        if item.components is not None and (type(item.components) is not int or item.components < 1):
+            yield _wrong(f"{item.id}: components", "how many local states it is given: 1, 2, or None for all", item.components)
+        if not callable(item.holds):
+            yield _wrong(f"{item.id}: holds", "a function", item.holds)
     goals: list[Recoverable | Eventually] = [*model.recoverable, *model.eventually]
     for goal in goals:
         if not callable(goal.goal) or not callable(goal.when):
             yield _wrong(goal.id, "functions as goal and when", (goal.goal, goal.when))
     if model.may_end is not None and not callable(model.may_end):
         yield _wrong("may_end", "a function or None", model.may_end)
-    ids = Counter(each.id for field in SEQUENCES for each in getattr(model, field) if hasattr(each, "id"))
-    for each in (*model.sometimes, *model.observable):
-        if ids[each.id] > 1:  # one that is seen would count for both
-            yield f"{each.id}: expected an id of its own, got {ids[each.id]} properties with it"
-    for possible in model.recoverable:
-        if isinstance(possible.without, str):
-            yield _wrong(f"{possible.id}: without", "a tuple of the names of budgets", possible.without)
-        for name in possible.without:
+    ids = Counter(item.id for field in SEQUENCES for item in getattr(model, field) if hasattr(item, "id"))
+    for item in (*model.sometimes, *model.observable):
+        if ids[item.id] > 1:  # A witness of one would count for both.
+            yield f"{item.id}: expected an id of its own, got {ids[item.id]} properties with it"
+    for recovery in model.recoverable:
+        if isinstance(recovery.without, str):
+            yield _wrong(f"{recovery.id}: without", "a tuple of the names of budgets", recovery.without)
+        for name in recovery.without:
             if name not in model.budgets:
-                yield f"{possible.id}: without: {unknown_value(name, model.budgets) if model.budgets else f'no budget {name}'}"
-    for certain in model.eventually:
-        if isinstance(certain.unfair, str):
-            yield _wrong(f"{certain.id}: unfair", "a set of the names of events", certain.unfair)
+                yield f"{recovery.id}: without: {unknown_value(name, model.budgets) if model.budgets else f'no budget {name}'}"
+    for liveness in model.eventually:
+        if isinstance(liveness.unfair, str):
+            yield _wrong(f"{liveness.id}: unfair", "a set of the names of events", liveness.unfair)
 
 
 def _joint_events(model: Model) -> Iterator[str]:
     for joint in model.joint_events:
-        events = [each for each in joint.parts if each is not None]
-        if len(joint.parts) != len(model.component_names) or not events or not all(isinstance(each, Event) for each in events):
+        events = [part for part in joint.parts if part is not None]
+        if len(joint.parts) != len(model.component_names) or not events or not all(isinstance(part, Event) for part in events):
             yield _wrong(f"{joint.name}: parts", "an Event or None for each component, and not only None", joint.parts)
-        if any(each.costs for each in events):
+        if any(part.costs for part in events):
             yield _wrong(f"{joint.name}: parts", "no costs, which belong to the JointEvent", joint.parts)
 
 

@@ -1,4 +1,8 @@
-"""`--refines FILE.py[:NAME]`: a user's function from the states of a model to those of a specification.
+"""Loads a user's refinement mapping for `kubeproof explore --refines FILE.py[:NAME]`.
+
+The mapping is a function `mapping(components, messages)`. For a state of the model, it returns a dict with the elements of each
+sort and the value of each symbol of a specification. This module validates that dict, and converts it for the check in
+refinement/whole.py.
 
 Such a file is a program, so only the command line and the configuration can name it, not a scenario file.
 """
@@ -48,7 +52,7 @@ def import_mapping(name: str) -> Iterator[StateMapping]:
             return file.wrong(f"{code.co_name}: {problem}", line=code.co_firstlineno)
 
         def abstract(state: GlobalState) -> Structure:
-            return _Reader(spec, reject).read(function(state.locals, tuple(each.message for each in state.messages)))
+            return _Reader(spec, reject).read(function(state.locals, tuple(sent.message for sent in state.messages)))
 
         yield StateMapping(spec, abstract)
 
@@ -75,13 +79,13 @@ class _Reader:
         self._universes = {sort: self._read_elements(sort, values[sort]) for sort in sorts}
         return Structure.known(
             self._universes,
-            {each: self._read_tuples(each, values[each]) for each in self._spec.symbols if isinstance(each, Relation)},
-            {each: self._read_values(each, values[each]) for each in self._spec.symbols if isinstance(each, Function)},
+            {symbol: self._read_tuples(symbol, values[symbol]) for symbol in self._spec.symbols if isinstance(symbol, Relation)},
+            {symbol: self._read_values(symbol, values[symbol]) for symbol in self._spec.symbols if isinstance(symbol, Function)},
         )
 
     def _read_elements(self, sort: Sort, given: object) -> tuple[Any, ...]:
         elements = tuple(given) if isinstance(given, Iterable) else ()
-        kinds = {type(each) for each in elements}
+        kinds = {type(element) for element in elements}
         if kinds != {int} and (sort.ordered or kinds != {str}):
             expected = "integers" if sort.ordered else "integers or strings"
             raise self._reject(f"{sort.__name__}: expected one or more {expected}, got {shortened(repr(given))}")
@@ -93,7 +97,7 @@ class _Reader:
         if not relation.sorts or not isinstance(given, Iterable) or isinstance(given, Mapping | str):
             expected = "a set of those for which it holds" if relation.sorts else "a bool"
             raise self._reject(f"{relation.name}: expected {expected}, got {shortened(repr(given))}")
-        return {self._read_arguments(relation, each) for each in given}
+        return {self._read_arguments(relation, arguments) for arguments in given}
 
     def _read_values(self, function: Function, given: object) -> dict[tuple[Any, ...], Any]:
         if not function.sorts:
@@ -101,7 +105,8 @@ class _Reader:
         if not isinstance(given, Mapping):
             raise self._reject(f"{function.name}: expected a dict from arguments to values, got {shortened(repr(given))}")
         values = {
-            self._read_arguments(function, at): self._read_element(function, function.result, each) for at, each in given.items()
+            self._read_arguments(function, at): self._read_element(function, function.result, value)
+            for at, value in given.items()
         }
         for at in product(*(self._universes[sort] for sort in function.sorts)):
             if at not in values:
@@ -109,10 +114,10 @@ class _Reader:
         return values
 
     def _read_arguments(self, symbol: Symbol, given: object) -> tuple[Any, ...]:
-        at = given if isinstance(given, tuple) else (given,)
-        if len(at) != len(symbol.sorts):
+        arguments = given if isinstance(given, tuple) else (given,)
+        if len(arguments) != len(symbol.sorts):
             raise self._reject(f"{symbol.name}: expected arguments ({symbol.signature()}), got {shortened(repr(given))}")
-        return tuple(self._read_element(symbol, sort, each) for sort, each in zip(symbol.sorts, at, strict=True))
+        return tuple(self._read_element(symbol, sort, argument) for sort, argument in zip(symbol.sorts, arguments, strict=True))
 
     def _read_element(self, symbol: Symbol, sort: Sort, given: object) -> Hashable:
         is_whole = isinstance(symbol, Function) and symbol.whole

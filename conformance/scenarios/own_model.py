@@ -1,4 +1,7 @@
-"""`--model FILE.py[:NAME]`: a model built by a function in the user's own Python file.
+"""Loads a user's own model for `--model FILE.py[:NAME]`, and wraps it as a scenario.
+
+The file has a function, `model` by default, that returns a `Model`. Its arguments are the sizes and options that `--set`
+changes. The result is validated (own_system.py), and then explored or replayed like a built-in system.
 
 Such a file is a program, so only the command line can name it, not a scenario file or a Run.
 """
@@ -64,7 +67,7 @@ class OwnModel(NamedTuple):
 
 
 def is_own(system: str) -> bool:
-    """Whether a Run of this system has a model from a user's file."""
+    """Return whether the name of a system is that of a model in a user's file."""
     return ".py:" in system
 
 
@@ -82,7 +85,9 @@ def imported(name: str) -> Iterator[OwnModel]:
 
 def _parts(name: str) -> tuple[str, str]:
     """Split the argument into the file and the function."""
-    path, _, function = (name, "", DEFAULT_NAME) if name.endswith(".py") else name.rpartition(":")
+    if name.endswith(".py"):
+        return name, DEFAULT_NAME
+    path, _, function = name.rpartition(":")
     if not path.endswith(".py") or not function:
         raise InvalidInput("--model", None, f"expected FILE.py or FILE.py:NAME, got {name!r}")
     return path, function
@@ -92,11 +97,11 @@ def _function(path: str, module: ModuleType, name: str) -> Callable[..., Model]:
     """Return the function of this name. All its arguments must have defaults."""
     found = vars(module).get(name)
     if not callable(found):
-        defined = [each for each, value in vars(module).items() if getattr(value, "__module__", None) == MODULE]
+        defined = [key for key, value in vars(module).items() if getattr(value, "__module__", None) == MODULE]
         raise InvalidInput(path, None, f"expected a function {name}, which returns a Model{similar(name, defined)}")
     line = getattr(getattr(found, "__code__", None), "co_firstlineno", None)
-    for key, each in signature(found).parameters.items():
-        if each.default is each.empty and each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD):
+    for key, parameter in signature(found).parameters.items():
+        if parameter.default is parameter.empty and parameter.kind not in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
             raise InvalidInput(path, line, f"{name}: expected a default value for the argument {key}")
     function: Callable[..., Model] = found
     return function

@@ -1,4 +1,9 @@
-"""Checks the user's model. Without this, steps that are not pure and states without value equality would give wrong results."""
+"""A wrapper around a user's system (`--model`) that enforces the explorer's contract on every call.
+
+The explorer computes each step only once, and compares states by value. A step that is random or changes its state in place, or
+a state that compares by identity, would therefore give a wrong verdict without any error. The wrapper detects these mistakes,
+and reports them with the component and the event. own_fields.py checks the rest of the model.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +23,7 @@ from kubeproof.conformance.scenarios.own_fields import first_problem
 
 
 def checking(file: File, name: str, build: Callable[..., Model]) -> Callable[..., Model]:
-    """Wrap the function so that it returns only checked models. InvalidInput for any other."""
+    """Wrap a user's function so that its models are validated. The wrapper raises InvalidInput for a wrong one."""
 
     @wraps(build)
     def build_checked(**arguments: Any) -> Model:
@@ -37,7 +42,7 @@ def checking(file: File, name: str, build: Callable[..., Model]) -> Callable[...
 
 @dataclass(frozen=True, slots=True)
 class Checked:
-    """The user's system. A wrong answer or an exception is InvalidInput, which names the component and the event.
+    """The user's system. A wrong return value or an exception becomes InvalidInput, which names the component and the event.
 
     Each step is taken twice, and each state and message is copied once. This detects systems that are random, change a state in
     place, or have states that do not compare by value.

@@ -1,4 +1,9 @@
-"""kubeproof.toml, or `[tool.kubeproof]` in a pyproject.toml: what `kubeproof verify` checks in a repository of one's own."""
+"""Reads the configuration of a user's repository: kubeproof.toml, or `[tool.kubeproof]` in its pyproject.toml.
+
+It lists what `kubeproof verify` checks there, typically in CI: manifests, operators, traces, scenarios, models and proofs,
+along with invariants and accepted violations. This module validates it, with the line of each error, and expands its file
+patterns into single inputs.
+"""
 
 from __future__ import annotations
 
@@ -70,7 +75,7 @@ class Project(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class Subject(NamedTuple):
-    """Something to judge. `node` is the implementation that is explored instead of the reference."""
+    """One input to check. `node` is the implementation that is explored instead of the reference."""
 
     kind: str
     """check, replay, exploration or model."""
@@ -81,7 +86,7 @@ class Subject(NamedTuple):
 
 
 def read_project(folder: Path) -> Project | None:
-    """The configuration in a folder; None if there is none. Raises InvalidInput."""
+    """Return the configuration in a folder, or None if there is none. Raises InvalidInput."""
     own = _read_toml(folder / OWN_FILE)
     tools = _table(_read_toml(folder / FILE))
     if own is not None and tools is not None:
@@ -122,7 +127,7 @@ def find_configuration(folder: Path) -> Path | None:
 
 
 def name_of(folder: Path) -> str:
-    """What messages call the configuration in a folder."""
+    """Return what messages call the configuration in a folder."""
     return str(folder / OWN_FILE) if (folder / OWN_FILE).is_file() else f"{folder / FILE}: {TABLE}"
 
 
@@ -145,7 +150,7 @@ def _table(value: dict[str, Any] | None) -> Any:
 
 
 def expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]:
-    """The invariants of manifests and their accepted violations, as the configuration in a folder has them."""
+    """Return the invariants for manifests and the accepted violations from the configuration in a folder."""
     from kubeproof.conformance.systems.kubernetes.invariants import read_invariants
     from kubeproof.conformance.systems.kubernetes.manifests.accepted import configured
 
@@ -160,14 +165,14 @@ def expectations(folder: Path) -> tuple[tuple[Invariant, ...], list[Acceptance]]
     def line_of(name: str = "invariants", *_: str) -> int | None:
         return line_with(rf"""(?<![\w-]){re.escape(name)}["']?\s*[=.\]]""")
 
-    accepted = [configured(each, str(path), line_with(re.escape(each.reason[:40]))) for each in project.accept]
+    accepted = [configured(entry, str(path), line_with(re.escape(entry.reason[:40]))) for entry in project.accept]
     return read_invariants(project.invariants, str(path), line_of), accepted
 
 
 def manifests_of(project: Project, folder: Path, release: Release | None = None) -> Iterator[Settings]:
-    """The manifests that the table names. The files of one pattern belong together."""
-    for each in project.manifests:
-        settings = Settings(files=[each]) if isinstance(each, str) else each
+    """Yield the settings of each configured set of manifests. The files of one pattern belong together."""
+    for entry in project.manifests:
+        settings = Settings(files=[entry]) if isinstance(entry, str) else entry
         yield msgspec.structs.replace(
             settings,
             files=[*_files(settings.files, folder)],
@@ -178,18 +183,18 @@ def manifests_of(project: Project, folder: Path, release: Release | None = None)
 
 
 def specifications_of(project: Project, folder: Path) -> Iterator[str]:
-    """The specifications that the table names."""
+    """Yield the configured specifications to prove."""
     return _files(project.prove, folder)
 
 
 def subjects(project: Project, folder: Path, release: Release | None = None) -> Iterator[Subject]:
-    """Everything that the table names. A pattern without any file stays as it is: judging it reports what is missing."""
+    """Yield the configured traces, scenarios and models. A pattern that matches nothing is kept, so that its check reports it."""
     for kind, patterns in (("check", project.check), ("replay", project.replay), ("exploration", project.explore)):
         for name in _files(patterns, folder):
             settings = _choose_release(name, release, project.release) if kind == "exploration" else ()
             yield Subject(kind, name, settings=settings)
-    for each in project.models:
-        yield Subject("model", each) if isinstance(each, str) else Subject("model", each.model, refines=tuple(each.refines))
+    for entry in project.models:
+        yield Subject("model", entry) if isinstance(entry, str) else Subject("model", entry.model, refines=tuple(entry.refines))
     for node in project.nodes:
         for name in _files(node.scenarios, folder):
             yield Subject("exploration", name, node.command)
@@ -210,7 +215,11 @@ def _choose_release(name: str, selected: Release | None, default: GivenRelease) 
 
 def _files(patterns: Iterable[str], folder: Path) -> Iterator[str]:
     for pattern in patterns:
-        yield from (_matches(pattern, folder) if any(c in pattern for c in "*?[") else []) or [pattern]
+        has_wildcard = any(character in pattern for character in "*?[")
+        if has_wildcard and (matches := _matches(pattern, folder)):
+            yield from matches
+        else:
+            yield pattern
 
 
 def _matches(pattern: str, folder: Path) -> list[str]:

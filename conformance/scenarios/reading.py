@@ -1,9 +1,10 @@
-"""Reads the YAML of a scenario file strictly, and records the line of each field.
+"""A strict YAML parser for scenario files, which records the line of each field for error messages.
 
-YAML 1.1 keeps the last of two equal keys, and reads 010 as 8 and 1:30 as 90. Here each of these is an error.
+YAML 1.1 silently keeps the last of two equal keys, and reads 010 as 8 and 1:30 as 90. Here each of these is an error, as are
+aliases.
 
-The checks raise InvalidInput with the path of the field, such as `size.servers`, instead of a file. `located` adds the file and
-the line.
+The validation in scenario.py raises InvalidInput with the path of a field, such as `size.servers`, instead of a file. `located`
+then adds the file and the line.
 """
 
 from __future__ import annotations

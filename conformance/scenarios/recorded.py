@@ -1,7 +1,8 @@
-"""Converts a path through the state space to a Run and back.
+"""Saves a counterexample of `kubeproof explore` as a Run (an NDJSON trace), and restores it for `kubeproof replay`.
 
-The Run's header has the explored scenario and the path taken: for each step the index of the successor, in the order of the
-plain semantics.
+The header has the explored scenario, and the path as a list of numbers: for each step, the index of the chosen successor in the
+order of explore/plain.py. That suffices to take the path again. The events after the header describe the steps, and `sentences`
+words them for the terminal.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ STEPS_MAX = 1000
 NUMBER_MAX = 1 << 16
 
 Way = Sequence[tuple[Action, GlobalState]]
-"""Actions, each with the state that it leads to; the path begins in the first state."""
+"""A path from the initial state: actions, each with the state that it leads to."""
 
 
 class Options(msgspec.Struct, forbid_unknown_fields=True):
@@ -111,7 +112,7 @@ def take(model: Model, numbers: Sequence[int], limits: Limits) -> Way:
 def _numbers(model: Model, way: Way) -> list[int]:
     before = (first_state(model), *(state for _, state in way))
     return [
-        next(number for number, each in enumerate(successors(model, state)) if each == step)
+        next(number for number, successor in enumerate(successors(model, state)) if successor == step)
         for state, step in zip(before, way, strict=False)
     ]
 
@@ -138,7 +139,7 @@ def _event(model: Model, action: Action, state: GlobalState) -> Event:
     return Event(
         action=action.name,
         actor=model.component_names[action.component],
-        state={model.component_names[each.component]: model.describe(state.locals[each.component]) for each in action.taken},
+        state={model.component_names[step.component]: model.describe(state.locals[step.component]) for step in action.taken},
         args={"sends": [f"{model.component_names[sent.to]}: {model.describe(sent.body)}" for sent in action.sends]},
         message=None if message is None else {"body": model.describe(message.body)},
     )
@@ -147,7 +148,7 @@ def _event(model: Model, action: Action, state: GlobalState) -> Event:
 def sentences(model: Model, way: Way) -> list[str]:
     """Describe each step for people, numbered, with the changed states. A line marks where a final loop begins."""
     states = [first_state(model), *(state for _, state in way)]
-    texts = [each.sentence for each in narrated(model, way)]
+    texts = [step.sentence for step in narrated(model, way)]
     texts = texts or [_sentence(model, action, before, after) for (action, after), before in zip(way, states, strict=False)]
     lines = [f"{number}. {text}" for number, text in enumerate(texts, 1)]
     if states.index(states[-1]) < len(way):
@@ -159,7 +160,7 @@ def _sentence(model: Model, action: Action, before: GlobalState, after: GlobalSt
     """Describe an action and the local state that it leads to, or all changed states if several components have changed."""
     message = "" if action.message is None else f" {model.describe(action.message.body)}"
     names = model.component_names
-    concerned = dict.fromkeys(each.component for each in action.taken)
+    concerned = dict.fromkeys(step.component for step in action.taken)
     changed = [component for component in concerned if before.locals[component] != after.locals[component]]
     if len(changed) < 2:
         component = changed[0] if changed else action.component

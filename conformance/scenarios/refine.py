@@ -1,4 +1,9 @@
-"""Checks every local step of an exploration once against a specification that the system should refine."""
+"""Runs the refinement check of `kubeproof explore`: each explored step of the code must be allowed by a specification.
+
+It finds the refinement mapping for the model in catalogue.py, translates every distinct step of a component once, and has
+refinement/judge.py check it. The result has the rejected steps, and counts how often each action of the specification was
+taken.
+"""
 
 from __future__ import annotations
 
@@ -36,12 +41,12 @@ class Refinement:
     refused: list[Refused] = field(default_factory=list)
 
     def details(self) -> RefinementCounts:
-        """Details of a result: the numbers of steps checked and rejected, of steps by action, and of rejections by reason."""
+        """Return the numbers of steps checked and rejected, of steps by action, and of rejections by reason."""
         refused_by = Counter(step.why.reason for step in self.refused)
         return RefinementCounts(self.judged, len(self.refused), dict(self.actions), dict(refused_by))
 
     def described(self, model: Model) -> list[str]:
-        """A description of the first rejected step."""
+        """Describe the first rejected step, line by line."""
         (component, before, cause, step) = self.refused[0].step
         why = self.refused[0].why
         what = cause.name if isinstance(cause, Event) else f"receives {model.describe(cause.body)}"
@@ -51,14 +56,14 @@ class Refinement:
 
 
 def map_for(name: str, model: Model) -> RefinementMap:
-    """The map of the model to the specification with this name. Raises InvalidInput if it does not apply to this model."""
+    """Return the mapping from the model to the specification with this name. Raises InvalidInput if none applies."""
     if name not in MAPS:
         raise InvalidInput("--refines", None, f"expected {' or '.join(MAPS)} or FILE.py, got {name}")
     uncovered = []
     for mapping in maps_of(name):
-        if not (wrong := mapping.leaves_out(model)):
+        if not (unsupported := mapping.leaves_out(model)):
             return mapping
-        uncovered.append(", ".join(wrong))
+        uncovered.append(", ".join(unsupported))
     # A mapping of the model's own system says best what is missing.
     reason = min(uncovered, key=lambda text: text.startswith("other systems"))
     raise InvalidInput("--refines", None, f"the specification {name} does not cover {reason}")
@@ -81,23 +86,23 @@ def refine(
 
 def _judged(mapping: RefinementMap, reading: Reading, limits: Limits, ignoring: Set[Symbol]) -> Refinement:
     name = mapping.specification.name
-    judge = Judge(mapping.specification, reading.world, ignoring)
-    if (unmet := judge.unmet()) is not None:
+    checker = Judge(mapping.specification, reading.world, ignoring)
+    if (unmet := checker.unmet()) is not None:
         raise InvalidInput("--refines", None, f"the axiom {unmet} of the specification {name} does not hold in this scenario")
     for known, claims in reading.first:
-        wrong = judge.contradicted(known) or next(map(str, claims), None)
+        wrong = checker.contradicted(known) or next(map(str, claims), None)
         assert wrong is None, f"this is no initial state of {name}: {wrong}"
     steps = [*reading.prepared, *reading.steps]
     if not steps:
         raise InvalidInput("--refines", None, f"expected steps that the specification {name} covers, found none")
-    found = Refinement(len(steps), Counter(dict.fromkeys(mapping.specification.actions, 0)))
+    result = Refinement(len(steps), Counter(dict.fromkeys(mapping.specification.actions, 0)))
     sequences: Counter[tuple[str, ...]] = Counter()
     for step in steps:
         limits.check()
         try:
-            sequences[judge.judge(reading.abstract(step))] += 1
+            sequences[checker.judge(reading.abstract(step))] += 1
         except NotAllowed as why:
-            found.refused.append(Refused(step, why.with_traceback(None)))
+            result.refused.append(Refused(step, why.with_traceback(None)))
     for actions, times in sequences.items():
-        found.actions.update(dict.fromkeys(actions, times))
-    return found
+        result.actions.update(dict.fromkeys(actions, times))
+    return result

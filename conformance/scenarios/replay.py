@@ -1,7 +1,8 @@
-"""`kubeproof replay`: makes a Run again, and compares it with the recorded one, event by event.
+"""`kubeproof replay`: repeats a saved simulation or counterexample, and compares it with the file, event by event.
 
-The header of a Run from the simulator or the explorer contains everything that the Run depends on. Events are compared as they
-are made. The first difference ends the replay. Of a counterexample the wording is not compared (reproduced.py).
+The header of such a Run contains everything that it depends on: the seed and the options, or the scenario and the path. The
+simulator or the model writes its events to a `Comparison` instead of a file, and the first difference ends the replay. A
+counterexample must also still violate a property, but its wording may have changed (reproduced.py).
 """
 
 from __future__ import annotations
@@ -41,7 +42,7 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
     The evidence has the steps of a counterexample. With a `node`, it belongs to that implementation; with a `model`, to the model
     in that Python file. A Run of the user's own program or file cannot be replayed without it.
     """
-    begun = time.perf_counter()
+    started = time.perf_counter()
     details = ReplayDetails(events=0, line=None, steps=None, evidence=[])
     verdict = Verdict.HOLDS
     broken = None
@@ -56,14 +57,18 @@ def replay(path: str, limits: Limits, node: str | None = None, model: str | None
         if _is_of_kubernetes(run.header):
             details.release = Release.parse(run.header.options.get("release") or MIXED).label
     except Different as different:
-        verdict, broken, message = Verdict.VIOLATED, REPLAY, str(different)
+        verdict = Verdict.VIOLATED
+        broken = REPLAY
+        message = str(different)
         details |= ReplayDetails(line=different.line, field=different.field, expected=different.expected, seen=different.seen)
     except InvalidInput as error:
-        verdict, message = Verdict.INVALID, shortened(str(error))
+        verdict = Verdict.INVALID
+        message = shortened(str(error))
         details.line = error.line
     except LimitReached as limit:
-        verdict, message = Verdict.UNKNOWN, str(limit)
-    return Result(path, REPLAY, verdict, broken, message, time.perf_counter() - begun, details)
+        verdict = Verdict.UNKNOWN
+        message = str(limit)
+    return Result(path, REPLAY, verdict, broken, message, time.perf_counter() - started, details)
 
 
 def _is_of_kubernetes(header: Header) -> bool:
@@ -100,7 +105,7 @@ class Comparison:
         self._header_is_written = False
 
     def ahead(self) -> Iterator[Event]:
-        """The recorded events, for a Run that also depends on its clients. They may be taken before they are compared."""
+        """Yield the recorded events, for a Run that also depends on its clients. They may be read before they are compared."""
         return (event for _, event in self._ahead)
 
     def write(self, line: bytearray, /) -> None:
@@ -113,13 +118,14 @@ class Comparison:
         """Check that the recorded Run has no more events."""
         self._compare(None)
 
-    def _compare(self, seen: Event | None) -> None:
+    def _compare(self, got: Event | None) -> None:
         self.line, expected = next(self._recorded, (self.line + 1, None))
-        if self.have_descriptions and expected is not None and seen is not None:
-            expected = reproduced.reworded(expected, seen)
-        if expected != seen:
-            raise Different.of(self.line, expected, seen)
-        self.events += seen is not None
+        if self.have_descriptions and expected is not None and got is not None:
+            expected = reproduced.reworded(expected, got)
+        if expected != got:
+            raise Different.of(self.line, expected, got)
+        if got is not None:
+            self.events += 1
 
 
 # ---- replay
@@ -134,7 +140,7 @@ class Maker(NamedTuple):
 
 
 def _maker(path: str, header: Header, limits: Limits, node: str | None, own: OwnModel | None) -> Maker:
-    """Return the maker for a header. InvalidInput if the header is incomplete or invalid."""
+    """Return what repeats the Run with this header. Raises InvalidInput if the header is incomplete or invalid."""
     options = header.options
     try:
         if recorded.WAY in options:

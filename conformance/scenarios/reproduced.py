@@ -1,7 +1,8 @@
-"""Whether a counterexample is reproduced: its steps have the recorded structure, and they still violate a property.
+"""Decides for `kubeproof replay` whether a saved counterexample still reproduces.
 
-A model without events of its own records descriptions of states and messages, which are sentences for people. They may be
-reworded, so they cannot decide that.
+Its steps must have the recorded structure, and they must still violate a property (`violates`). Comparing the text is not
+enough for that: a model without events of its own records states and messages as sentences for people, which a later version
+may word differently. `reworded` hides such changes from the comparison.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ def reworded(recorded: Event, made: Event) -> Event:
 def _fields(old: dict[str, Any] | None, new: dict[str, Any] | None) -> dict[str, Any] | None:
     if old is None or new is None:
         return old
-    return {name: _text(each, new[name]) if name in new else each for name, each in old.items()}
+    return {name: _text(text, new[name]) if name in new else text for name, text in old.items()}
 
 
 def _receiver(sent: object) -> str:
@@ -58,24 +59,25 @@ def _text(old: object, new: str) -> object:
 
 
 def violates(model: Model, way: Way, limits: Limits) -> bool:
-    """Whether a path shows that a property of the model does not hold. Raises LimitReached."""
+    """Return whether a path is a counterexample to some property of the model. Raises LimitReached."""
     states = [plain.first_state(model), *(state for _, state in way)]
     last = states[-1]
-    return (
-        plain.broken(model, last) is not None
-        or (model.may_end is not None and not any(plain.all_successors(model, last)) and not model.may_end(*last.locals))
-        or any(_never_reaches(model, each, states) for each in model.eventually)
-        or any(_cannot_reach(model, each, last, limits) for each in model.recoverable)
-    )
+    if plain.broken(model, last) is not None:
+        return True
+    if model.may_end is not None and not any(plain.all_successors(model, last)) and not model.may_end(*last.locals):
+        return True  # This is a deadlock.
+    if any(_never_reaches(model, liveness, states) for liveness in model.eventually):
+        return True
+    return any(_cannot_reach(model, recovery, last, limits) for recovery in model.recoverable)
 
 
 def _never_reaches(model: Model, wanted: Eventually, states: Sequence[GlobalState]) -> bool:
-    """Whether the goal is due and missing from some state on, until the path ends for good or in a fair loop."""
-    reached = max((at for at, each in enumerate(states) if wanted.goal(*each.locals)), default=-1)
+    """Return whether the goal is due and missed from some state on, until the path has no successor or ends in a fair loop."""
+    reached = max((index for index, state in enumerate(states) if wanted.goal(*state.locals)), default=-1)
     rest = states[reached + 1 :]
-    if not any(wanted.when(*each.locals) for each in rest):
+    if not any(wanted.when(*state.locals) for state in rest):
         return False
-    loops = [rest[at + 1 :] for at, each in enumerate(rest[:-1]) if each == rest[-1]]
+    loops = [rest[index + 1 :] for index, state in enumerate(rest[:-1]) if state == rest[-1]]
     return not any(plain.successors(model, rest[-1])) or any(is_fair(model, loop, wanted.unfair) for loop in loops)
 
 
@@ -89,7 +91,9 @@ def _cannot_reach(model: Model, wanted: Recoverable, first: GlobalState, limits:
         if wanted.goal(*state.locals):
             return False
         for move in plain.moves(model, state):
-            taken = plain.take(model, state, move) if set(wanted.without).isdisjoint(budgets_of(move.costs)) else None
+            if not set(wanted.without).isdisjoint(budgets_of(move.costs)):
+                continue
+            taken = plain.take(model, state, move)
             if taken is not None and taken[1] not in visited and plain.is_inside(model, taken[1]):
                 visited.add(taken[1])
                 waiting.append(taken[1])

@@ -1,4 +1,14 @@
-"""Scenarios: YAML files that name a system, its size, and the expected outcome."""
+"""Loads and validates scenarios: YAML files that tell `kubeproof explore` which system to check, and what to expect.
+
+    system: register
+    size: {servers: 2, clients: 2}
+    expected: violated
+    property: reads_a_write
+
+The valid sizes and options are the arguments of the system's `model` function, and `--set KEY=VALUE` overrides them. A scenario
+may *pin* its number of states, so that any change of behaviour is noticed. One for a documented bug injects it by a *switch* of
+the reference, and has a *control*: the same scenario without the bug, which must hold.
+"""
 
 from __future__ import annotations
 
@@ -88,15 +98,15 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
 
     def pinned(self) -> int | None:
         """Return the number of states that is pinned for this size."""
-        return next((each.states for each in self.distinct if each.size == self.size), None)
+        return next((count.states for count in self.distinct if count.size == self.size), None)
 
     def smallest(self) -> Scenario:
         """Return the scenario at the pinned size that has the fewest states."""
-        pinned = min(self.distinct, key=lambda each: each.states, default=None)
+        pinned = min(self.distinct, key=lambda count: count.states, default=None)
         return self if pinned is None else msgspec.structs.replace(self, size=pinned.size)
 
     def expects(self, verdict: Verdict, broken: str | None) -> bool:
-        """Whether this is the expected outcome. Without a `property`, a violation of any property is expected."""
+        """Return whether this is the expected outcome. Without a `property`, a violation of any property is expected."""
         is_meant = self.property is None or broken in find_ids(self.property)
         return verdict is self.expected and (verdict is not Verdict.VIOLATED or is_meant)
 
@@ -152,7 +162,7 @@ class Scenario(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def is_goal(id_: str) -> bool:
-    """Whether a property is the goal of a specification's theorem, and so none of the model."""
+    """Return whether a property is the goal of a specification's theorem, as opposed to one of the model."""
     spec, _, theorem = id_.partition(".")
     return spec in MAPS and bool(theorem)
 
@@ -169,14 +179,14 @@ def _split(control: Mapping[str, bool | int | str]) -> tuple[dict[str, bool | in
 
 def _forbidding(model: Model, hazards: Sequence[str]) -> Model:
     """Return the model in which these observable situations are violations."""
-    known = [each.id for each in model.observable]
+    known = [hazard.id for hazard in model.observable]
     hazards = [translate_id(name, known) for name in hazards]
     for name in hazards:
         if name not in known:
             problem = unknown_value(name, known) if known else f"expected none, as this system has no hazards, got {name}"
             raise InvalidInput("forbid", None, problem)
-    forbidden = tuple([each for each in model.observable if each.id in hazards])
-    allowed = tuple([each for each in model.observable if each.id not in hazards])
+    forbidden = tuple([hazard for hazard in model.observable if hazard.id in hazards])
+    allowed = tuple([hazard for hazard in model.observable if hazard.id not in hazards])
     return replace(model, always=(*model.always, *forbidden), observable=allowed)
 
 
@@ -194,6 +204,7 @@ def bug_named(name: str) -> str:
         return name
     paths = [path for path in shipped(BUGS) if name in path.read_text("utf-8")]
     having = [(len(bugs), path.stem) for path in paths if name in (bugs := _read(path, path.stem)[0].bugs)]
+    # Of several scenarios with this switch, the one with the fewest others is about it.
     return min(having, default=(0, name))[1]
 
 
@@ -250,25 +261,28 @@ def _require_injectable(scenario: Scenario, bugs: Sequence[str]) -> None:
 
 
 def checked(name: str, scenario: Scenario, settings: Iterable[str] = (), lines: Mapping[str, int] = {}) -> Scenario:
-    """Check a scenario, and add the sizes that it leaves out. InvalidInput names the wrong field, and its line if known."""
+    """Validate a scenario, apply the settings, and add default sizes. InvalidInput names the wrong field, and its line if
+    known.
+    """
     with located(name, lines):
         return _checked(scenario, settings)
 
 
 def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     known = inspect.signature(scenario.maker()).parameters
-    sizes = {key: each.default for key, each in known.items() if type(each.default) is int}
-    options = {key: each.default for key, each in known.items() if type(each.default) in (bool, str)}
+    sizes = {key: parameter.default for key, parameter in known.items() if type(parameter.default) is int}
+    options = {key: parameter.default for key, parameter in known.items() if type(parameter.default) in (bool, str)}
     choices = getattr(scenario.maker(), "choices", {})
     _require_known("size", scenario.size, sizes)
     hint = "; the node's own options belong in node_options" if "node" in known else ""
     _require_known("options", scenario.options, options, hint)
     for key, option in scenario.options.items():
         _require_fits(f"options.{key}", option, options[key], choices.get(key, ()))
-    scenario.size, scenario.bugs = sizes | scenario.size, switches(scenario.bugs)
-    for position, each in enumerate(scenario.distinct):
-        _require_known(f"distinct[{position}].size", each.size, sizes)
-        each.size = scenario.size | each.size
+    scenario.size = sizes | scenario.size
+    scenario.bugs = switches(scenario.bugs)
+    for position, pinned in enumerate(scenario.distinct):
+        _require_known(f"distinct[{position}].size", pinned.size, sizes)
+        pinned.size = scenario.size | pinned.size
     if scenario.bug is not None:
         control = _split(scenario.bug.control)[0] if "node" in known else scenario.bug.control
         _require_known("bug.control", control, {**options, **sizes})
@@ -278,6 +292,7 @@ def _checked(scenario: Scenario, settings: Iterable[str]) -> Scenario:
     for position, spec in enumerate(scenario.refines):
         if spec not in MAPS:
             raise InvalidInput(f"refines[{position}]", None, unknown_value(spec, MAPS))
+    # A custom model, whose scenario is of a subclass, may have any sizes.
     ranges = {key: _range(scenario, key, default) for key, default in sizes.items()} if type(scenario) is Scenario else {}
     if scenario.release is not None:
         scenario.release = _check_release(scenario, scenario.release, "release")
@@ -338,8 +353,8 @@ def _neutral(scenario: Scenario) -> Scenario:
 def _path(name: str) -> Path:
     if "/" in name or name.endswith((".yaml", ".yml")):
         return Path(name)
-    ships = [FOLDER / group / f"{name}.yaml" for group in GROUPS]
-    return next((path for path in ships if path.exists()), None) or FOLDER / BUGS / f"{bug_named(name)}.yaml"
+    candidates = [FOLDER / group / f"{name}.yaml" for group in GROUPS]
+    return next((path for path in candidates if path.exists()), None) or FOLDER / BUGS / f"{bug_named(name)}.yaml"
 
 
 def _require_known(field: str, given: Iterable[str], known: Iterable[str], hint: str = "") -> None:
@@ -350,7 +365,7 @@ def _require_known(field: str, given: Iterable[str], known: Iterable[str], hint:
 
 def _require_fits(field: str, value: object, default: object, choices: Sequence[str]) -> None:
     """Require a value of the default's type, or one of the choices. The empty choice stands for "not set", and is not listed."""
-    named = [each for each in choices if each]
+    named = [choice for choice in choices if choice]
     if type(value) is not type(default):
         expected = {bool: "true or false", int: "a number", str: f"one of {', '.join(named)}"}[type(default)]
         raise InvalidInput(field, None, f"expected {expected}, got {value}")
@@ -419,5 +434,5 @@ def _read(path: Path, name: str) -> tuple[Scenario, Mapping[str, int]]:
 def _no_scenario(path: Path, name: str, error: Exception) -> str:
     if path.parent.parent != FOLDER:
         return f"expected a scenario's file: {getattr(error, 'strerror', None) or error}"
-    ship = [each.stem for group in GROUPS for each in shipped(group)]
-    return f"expected a scenario's file, or a name that `kubeproof explore --list` prints{similar(name, ship)}"
+    names = [file.stem for group in GROUPS for file in shipped(group)]
+    return f"expected a scenario's file, or a name that `kubeproof explore --list` prints{similar(name, names)}"

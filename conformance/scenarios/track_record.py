@@ -1,4 +1,9 @@
-"""`kubeproof bugs`: each documented bug must be found when it is present, and no violation when it is absent."""
+"""`kubeproof bugs`: shows that the checks find documented bugs of etcd, Raft libraries and Kubernetes.
+
+Each bug has a scenario in bugs/, which injects it into the reference, or selects the setting or the implementation that has it.
+The scenario is explored twice. With the bug, the expected property must be violated. Without it (the *control*), everything
+must hold, which shows that the bug is the cause.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +60,10 @@ def cause(scenario: Scenario) -> str:
 def left_out(scenario: Scenario) -> str | None:
     """Return the reason why a third-party implementation cannot be explored here; None if it can."""
     fixed = None if scenario.bug is None else scenario.bug.node
-    return next(filter(None, map(not_installed, filter(None, (scenario.node, fixed)))), None)
+    for node in (scenario.node, fixed):
+        if node and (reason := not_installed(node)):
+            return reason
+    return None
 
 
 def judge(id_: str, limits: Limits) -> Result:
@@ -77,7 +85,7 @@ def judge_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
     For bugs visible in single steps, a specification must also reject steps with the bug for the given reason, and none without
     it.
     """
-    begun = time.perf_counter()
+    started = time.perf_counter()
     refused_by = {} if scenario.bug is None else scenario.bug.refused_by
     how = How(refines=tuple(refused_by))
     off = explore_scenario(f"{id_} (control)", scenario.control(), limits, how)
@@ -100,7 +108,7 @@ def judge_scenario(id_: str, scenario: Scenario, limits: Limits) -> Result:
         replay=with_bug.replay or None,
         release=with_bug.release,
     )
-    return Result(id_, "bug", verdict, scenario.property, message, time.perf_counter() - begun, details)
+    return Result(id_, "bug", verdict, scenario.property, message, time.perf_counter() - started, details)
 
 
 def _verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]:
@@ -120,7 +128,7 @@ def _verdict(scenario: Scenario, off: Result, on: Result) -> tuple[Verdict, str]
     for spec, reason in scenario.bug.refused_by.items():
         if spec not in refines:
             return Verdict.UNKNOWN, f"on: not checked by {spec}: {unchecked(on)[spec]}"
-        seen = refines[spec].refused_by
-        if reason not in seen:
-            return Verdict.VIOLATED, f"on: expected steps rejected by {reason} of {spec}, got {', '.join(seen) or 'none'}"
+        reasons = refines[spec].refused_by
+        if reason not in reasons:
+            return Verdict.VIOLATED, f"on: expected steps rejected by {reason} of {spec}, got {', '.join(reasons) or 'none'}"
     return Verdict.HOLDS, ""

@@ -1,4 +1,9 @@
-"""`kubeproof verify`: checks what ships. Each part is a result, which holds if its outcome is the expected one."""
+"""`kubeproof verify` for kubeproof itself: runs all the evidence that ships with it.
+
+That is the proofs of the specifications, the traces of Raft and of real components, the interaction tests of Raft, the quick
+scenarios, and a set of simulations. Each part gives one result, which holds if its outcome is the expected one: a scenario that
+must find a violation holds when it finds it. project.py covers `verify` in a user's repository.
+"""
 
 from __future__ import annotations
 
@@ -77,7 +82,7 @@ def groups(seeds: int, limits: Callable[[], Limits], executor: Executor | None =
     Each part is checked when the iterator reaches it, within the limits at that time. Without an executor, local processes
     share the work.
 
-    After an interruption, the next run goes on with the proofs and explorations that were not finished.
+    After an interruption, the next run resumes with the proofs and explorations that were not finished.
     """
     with collecting_seldom():
         yield "traces of Raft", recorded_runs(PACKAGE / "traces", limits)
@@ -114,28 +119,28 @@ def recorded_runs(folder: Path, limits: Callable[[], Limits]) -> Iterator[Result
 
 
 def _recorded_run(row: RecordedRun, path: Path, limits: Limits) -> Result:
-    begun = time.perf_counter()
-    seen = check_file(str(path), None, limits)
-    details = seen.get_details(CheckDetails)
+    started = time.perf_counter()
+    result = check_file(str(path), None, limits)
+    details = result.get_details(CheckDetails)
     facts: dict[str, tuple[object, object]] = {
         "sha256": (row.sha256, sha256(path.read_bytes()).hexdigest()),
         "events": (row.events, details.events),
-        "verdict": (row.verdict, seen.verdict),
-        "property": (row.property, seen.property),
+        "verdict": (row.verdict, result.verdict),
+        "property": (row.property, result.property),
         "line": (row.line, details.line),
     }
-    if seen.verdict is Verdict.UNKNOWN:
-        return replace(seen, subject=f"traces/{row.file}")
+    if result.verdict is Verdict.UNKNOWN:
+        return replace(result, subject=f"traces/{row.file}")
     wrong = [f"{name}: expected {expected}, got {got}" for name, (expected, got) in facts.items() if expected != got]
     verdict = Verdict.VIOLATED if wrong else Verdict.HOLDS
     message = "; ".join(wrong) or f"{row.verdict} as recorded" + (f" ({row.property}, line {row.line})" if row.property else "")
-    seconds = time.perf_counter() - begun
+    seconds = time.perf_counter() - started
     summary = CheckDetails(events=details.events, properties=details.properties, not_judged=details.not_judged)
     return Result(f"traces/{row.file}", "check", verdict, None, message, seconds, summary)
 
 
 def recordings(folder: Path) -> list[Path]:
-    """Return the recordings of all real components."""
+    """Return the traces of all real components."""
     return sorted(folder.glob("*/*.gz"))
 
 
@@ -234,7 +239,7 @@ def simulations(seeds: int, limits: Callable[[], Limits], executor: Executor | N
 
 def simulated_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor | None) -> Result:
     """Simulate clusters of varied size, options and faults, checked while they run. The first violation is the result."""
-    begun = time.perf_counter()
+    started = time.perf_counter()
     numbers = [str(seed) for seed in range(1, seeds + 1)]
     simulated = Ahead("simulation", lambda seed, its_limits: simulate_varied(int(seed), its_limits), numbers, limits, executor)
     results = []
@@ -244,7 +249,7 @@ def simulated_seeds(seeds: int, limits: Callable[[], Limits], executor: Executor
         results.append(result)
     events = sum(result.get_details(SimulationDetails).events or 0 for result in results)
     details = SimulationDetails(seeds=seeds, events=events) | _properties(results)
-    return Result("raft, varied", "simulation", Verdict.HOLDS, None, "", time.perf_counter() - begun, details)
+    return Result("raft, varied", "simulation", Verdict.HOLDS, None, "", time.perf_counter() - started, details)
 
 
 def simulated_system(name: str, limits: Limits) -> Result:
@@ -255,7 +260,7 @@ def simulated_system(name: str, limits: Limits) -> Result:
 
 
 def _properties(results: Sequence[Result]) -> Details:
-    """The details that say which properties any of these results has checked, and which none has."""
+    """Return the details that say which properties any of these results has checked, and which none has."""
     properties = {name: verdict for result in results for name, verdict in checked(result).items()}
     not_judged = {name: why for result in results for name, why in unchecked(result).items() if name not in properties}
     return Details(properties=properties, not_judged=not_judged)

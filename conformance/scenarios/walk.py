@@ -1,4 +1,8 @@
-"""`kubeproof explore --walks`: random walks through a scenario that is too big to explore. They can only find violations."""
+"""`kubeproof explore --walks`: random walks through a scenario that is too large to explore exhaustively.
+
+explore/walks.py takes the walks, and this module turns their outcome into a result. A violation is real, and is shrunk and
+saved like any counterexample. Finding none proves nothing, so the verdict is never `holds`.
+"""
 
 from __future__ import annotations
 
@@ -18,27 +22,29 @@ from kubeproof.conformance.scenarios.scenario import Scenario
 
 def walk(name: str, scenario: Scenario, walks: int, seed: int, limits: Limits, forbids: tuple[str, ...] = ()) -> Result:
     """Find and shrink the first violation in this number of walks. Without one the verdict is `unknown`."""
-    begun = time.perf_counter()
+    started = time.perf_counter()
     scenario = msgspec.structs.replace(scenario, forbid=[*scenario.forbid, *forbids])
     model = scenario.model()
     walker = Walker(model, seed, limits)
     message = f"nothing found in {walks} walks of {LENGTH} steps, which proves nothing"
-    found = Findings(Verdict.UNKNOWN, message=message, not_judged=coverage.inapplicable(scenario, model))
+    findings = Findings(Verdict.UNKNOWN, message=message, not_judged=coverage.inapplicable(scenario, model))
     try:
-        wrong = walker.walk(walks)
-        if wrong is not None:
-            violation = Violation(wrong.property.id, wrong.property.sentence, wrong.way, [], is_safety=True)
-            found.details |= evidence(name, scenario, model, violation)
-            found.details.walks = wrong.walks
-            found.violate(violation.property, message_of(model, violation))
-        elif all(each.id in found.not_judged for each in model.always):
-            found.message = "nothing could fail: expected a property that applies in always, as walks check no others"
+        counterexample = walker.walk(walks)
+        if counterexample is not None:
+            violation = Violation(
+                counterexample.property.id, counterexample.property.sentence, counterexample.way, [], is_safety=True
+            )
+            findings.details |= evidence(name, scenario, model, violation)
+            findings.details.walks = counterexample.walks
+            findings.violate(violation.property, message_of(model, violation))
+        elif all(invariant.id in findings.not_judged for invariant in model.always):
+            findings.message = "nothing could fail: expected a property that applies in always, as walks check no others"
         elif not walker.taken:
-            found.message = "no walk takes a step: expected an event that is enabled within the bounds"
+            findings.message = "no walk takes a step: expected an event that is enabled within the bounds"
     except LimitReached as limit:
-        found.message = str(limit)
-    found.details.bounds = coverage.bounds(scenario, model, walker.dropped)
-    found.details |= ExplorationDetails(walked=walker.taken, local_steps=walker.local_steps, seed=seed)
+        findings.message = str(limit)
+    findings.details.bounds = coverage.bounds(scenario, model, walker.dropped)
+    findings.details |= ExplorationDetails(walked=walker.taken, local_steps=walker.local_steps, seed=seed)
     if release := scenario.find_release():
-        found.details.release = release.label
-    return found.result(name, [*coverage.property_ids(model), *scenario.refines], time.perf_counter() - begun)
+        findings.details.release = release.label
+    return findings.result(name, [*coverage.property_ids(model), *scenario.refines], time.perf_counter() - started)
