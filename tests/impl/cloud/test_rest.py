@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -53,6 +54,7 @@ def happen(world: World, event: tuple[object, ...]) -> None:
             world.wait(seconds)
 
 
+@pytest.mark.long
 @settings(max_examples=50, deadline=None)
 @given(st.lists(EVENTS, max_size=12))
 @example([("create", "a", "LoadBalancer"), ("cloud", set(), 3), ("start",), ("delete", "a")])

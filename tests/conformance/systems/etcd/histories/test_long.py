@@ -20,6 +20,9 @@ from kubeproof.conformance.systems.etcd.histories.report import read_report
 from kubeproof.conformance.systems.etcd.histories.watching import Response, Watch, WatchRequest
 from tests.conformance.systems.etcd.histories.random_etcd import changed, changed_watch, watch, watched_history
 
+# The checker of long reports takes half a minute to compile, which one worker should do.
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("long-reports")]
+
 
 def write(folder: Path, **files: list[Any]) -> Path:
     """A report of one client."""

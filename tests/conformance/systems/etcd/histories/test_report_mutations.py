@@ -25,6 +25,10 @@ from tests.conformance.systems.etcd.histories.etcd_model import EtcdModel, calle
 from tests.conformance.systems.etcd.histories.random_etcd import Clients, Etcd
 from tests.recorded import TESTDATA, needs_recordings
 
+# The checker of long reports takes half a minute to compile, which one worker should do.
+pytestmark = [pytest.mark.long, pytest.mark.xdist_group("long-reports")]
+
+
 GIVEN = TESTDATA / "etcd" / "runs" / "s01-kill-leader-36"
 STEP = 10
 """The time from one call to the next."""

@@ -18,6 +18,9 @@ from kubeproof.conformance.systems.kubernetes.logs.check import judge_recordings
 from tests.conformance.systems.kubernetes.logs.cluster_logs import LEASE, STEP_S, Logs, pod_spec, time
 from tests.conformance.systems.kubernetes.logs.naive import ORACLES
 
+pytestmark = pytest.mark.long
+
+
 USERS = "scheduler-1", "scheduler-2", "scheduler-3"
 NODES = "node-1", "node-2"
 PODS = "team/a", "team/b", "team/c"
