@@ -1,4 +1,7 @@
-"""The controllers, scheduler and nodes that a variable adds to the API server of envtest."""
+"""Starts the controllers, scheduler and nodes that KUBEPROOF_ENVTEST_CONTROLLERS names.
+
+The real envtest has none, so no pod runs and no garbage is collected. Suites rely on that, which is why they are off by default.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,7 @@ def find_omitted(variable: str, words: Sequence[str]) -> set[str]:
 
 
 def start_components(omitted: set[str], handler: Handler, root_ca: str, release: Release) -> Components:
-    """Start the other components, and let them furnish the cluster."""
+    """Start the other components, and let them create their initial objects."""
     nodes = 0 if CLOUD_CONTROLLER_MANAGER in omitted else NODES
     starts = control_plane(nodes, Random(), without=omitted, root_ca=root_ca, release=release)
     components = Components([partial(Pausing, start, handler) for start in starts], handler, time.time)

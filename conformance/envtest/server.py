@@ -1,4 +1,7 @@
-"""Serves the reference as the flags of kube-apiserver and kubeproof's variables say."""
+"""Runs the reference API server for one envtest suite, configured by kube-apiserver's flags and by environment variables.
+
+kube_apiserver.py calls `serve`. Unlike `kubeproof serve`, it uses the suite's port and certificates, and records no Run.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +50,7 @@ def _serve_store(flags: Flags, journal: Journal, suite: int) -> None:
     journal.sync()
     recording = Recording(None, run_events.Options(seed=0, time=clock.time))
     handler = Handler(alone, clock, journal.sync, recording, _read_destinations())
-    tasks: list[Background] = [handler.until_failure, lambda: _outlast(suite)]
+    tasks: list[Background] = [handler.until_failure, lambda: _wait_for_exit(suite)]
     if flags.compaction_s:
         tasks.append(lambda: handler.compact_regularly(flags.compaction_s))
     streams = None
@@ -84,7 +87,7 @@ def _read_destinations() -> Destinations:
         raise InvalidInput(WEBHOOK_NETWORKS, None, error.args[-1]) from None
 
 
-async def _outlast(suite: int) -> None:
+async def _wait_for_exit(suite: int) -> None:
     """Return when the suite has exited. After a panic or a timeout, it does not stop its servers."""
     while os.getppid() == suite:
         await asyncio.sleep(POLL_S)

@@ -1,4 +1,8 @@
-"""Opens the store that belongs to the `etcd` of a suite."""
+"""Opens the store that belongs to the `etcd` of a suite.
+
+That `etcd` is only a stub (etcd.py). The API server requests its arguments, and keeps the objects in its --data-dir. So they
+survive a restart of the API server, as they would with a real etcd.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Authenticates as kube-apiserver does: by a client certificate, else by a token, else as the anonymous user."""
+"""Authenticates as kube-apiserver does: by a client certificate, else by a token, else as the anonymous user.
+
+`kubeproof serve` needs only tokens, but envtest issues a client certificate to each of its users.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ from kubeproof.impl.apiserver.users import ANONYMOUS, AUTHENTICATED, UNAUTHENTIC
 if TYPE_CHECKING:
     from kubeproof.conformance.serve.pod_streams import PodStreams
 
-NOBODY = User(ANONYMOUS, "", (UNAUTHENTICATED,))
+ANONYMOUS_USER = User(ANONYMOUS, "", (UNAUTHENTICATED,))
 NODES = "system:nodes"
 HEALTH_CHECK = b"/healthz"
 
@@ -36,7 +39,7 @@ class UsersApplication(Application):
         if user is None and not (scheme.lower() == "bearer" and token):
             if not self._flags.allows_anonymous and scope["raw_path"] != HEALTH_CHECK:
                 raise ApiError(401, "Unauthorized", "Unauthorized")
-            user = NOBODY
+            user = ANONYMOUS_USER
         if self._flags.restricts_nodes:
             _reject_nodes(user or self._flags.settings.static_tokens.get(token), headers)
         if user is not None:
