@@ -9,7 +9,7 @@ RBAC follows Kubernetes in these details:
 - Writing a role needs all of its rules, or the verb `escalate`. Writing a binding needs all rules of its role, or `bind`.
 - Approving or signing a CertificateSigningRequest needs `approve` or `sign` on its signer.
 
-A new server has the ClusterRoles and bindings (impl/apiserver/authorization/built_in.py) of Kubernetes 1.36, and the Roles of
+A new server has the ClusterRoles and bindings (impl/apiserver/authorization/built_in.py) of its release, and the Roles of
 `kube-system`, without `system:controller:*`. Each start restores deleted ones and removed rules, unless the annotation
 `rbac.authorization.kubernetes.io/autoupdate` is `false`.
 

@@ -54,7 +54,7 @@ SECRET_MAKERS = ("Secret", "Certificate")
 """The suffixes of custom kinds whose controllers create a Secret: ExternalSecret, SealedSecret, VaultStaticSecret."""
 
 
-class Release(NamedTuple):
+class AppVersion(NamedTuple):
     """One version of the input."""
 
     objects: Sequence[Found]
@@ -90,7 +90,7 @@ def is_pruned(deployed: Found) -> bool:
     return not (deployed.is_saved or deployed.kind.name == "Node" or has_annotation(deployed.value, NOT_PRUNED))
 
 
-def require_updates(old: Release, new: Release, assumed: Sequence[Found], limits: Limits) -> None:
+def require_updates(old: AppVersion, new: AppVersion, assumed: Sequence[Found], limits: Limits) -> None:
     """Raise InvalidInput for the first update that the API server rejects. Raises LimitReached."""
     classes = {found.ref: found for found in (*assumed, *old.objects, *new.objects) if found.kind.name in CLASSES}
     changed = [ref for ref, manifest in new.unread.items() if ref in old.unread and old.unread[ref].value != manifest.value]
@@ -104,7 +104,7 @@ def require_updates(old: Release, new: Release, assumed: Sequence[Found], limits
             require_update(before, after, classes.values())
 
 
-def derive_change(old: Release, new: Release) -> Change:
+def derive_change(old: AppVersion, new: AppVersion) -> Change:
     """Return what applying the new version does to the references of pods, and to the replicas of autoscaled workloads."""
     deployed = {found.ref: found for found in old.objects}
     autoscaled = autoscalers(new.objects)
@@ -128,7 +128,7 @@ def keeps_replicas(deployed: Found) -> bool:
     return _get_replicas(read_last_applied(deployed) or {}) is None
 
 
-def describe_change(change: Change, old: Release, new: Release) -> Iterator[str]:
+def describe_change(change: Change, old: AppVersion, new: AppVersion) -> Iterator[str]:
     """Yield what a report says about a change."""
     for ref, replicas in change.resets:
         yield f"applying {ref} sets its replicas to {replicas}, outside the limits of its autoscaler, which corrects that later"
@@ -150,7 +150,7 @@ def describe_change(change: Change, old: Release, new: Release) -> Iterator[str]
             yield f"{target} exists: the new version uses it, and neither version has it"
 
 
-def note_server_side_apply(old: Release, new: Release) -> Iterator[str]:
+def note_server_side_apply(old: AppVersion, new: AppVersion) -> Iterator[str]:
     """Yield the updates that only server-side apply rejects.
 
     It keeps a defaulted `rollingUpdate`, which no manager owns. Kubernetes 1.34.3 does so even if the manifest sets it to null.
@@ -180,7 +180,7 @@ def _needs_other_nodes(old: Json, new: Json) -> bool:
     return has_more or any(before["spec"].get(name) != after["spec"].get(name) for name in ("nodeSelector", "affinity"))
 
 
-def _decode(release: Release, refs: Iterable[Ref]) -> Iterator[Found]:
+def _decode(release: AppVersion, refs: Iterable[Ref]) -> Iterator[Found]:
     """Yield the objects that can be decoded. Secrets in repositories are often encrypted."""
     for ref in refs:
         if "sops" not in release.unread[ref].value:
@@ -217,7 +217,7 @@ def _find_users(objects: Iterable[Found]) -> dict[Reference, list[Ref]]:
     return users
 
 
-def _find_made_secrets(release: Release) -> Iterator[Ref]:
+def _find_made_secrets(release: AppVersion) -> Iterator[Ref]:
     """Yield the Secrets that controllers will create for the custom objects of a release."""
     for ref, manifest in release.unread.items():
         if ref.kind != "Secret" and ref.kind.endswith(SECRET_MAKERS):
@@ -226,7 +226,7 @@ def _find_made_secrets(release: Release) -> Iterator[Ref]:
             yield Ref("Secret", ref.namespace, str(spec.get("secretName") or target.get("name") or ref.name))
 
 
-def _find_pruned(old: Release, new: Release) -> set[Ref]:
+def _find_pruned(old: AppVersion, new: AppVersion) -> set[Ref]:
     pruned = {found.ref for found in old.objects if is_pruned(found)}
     for ref, manifest in old.unread.items():
         is_saved = not {"uid", "resourceVersion"}.isdisjoint(manifest.value["metadata"])
@@ -236,7 +236,7 @@ def _find_pruned(old: Release, new: Release) -> set[Ref]:
     return {ref for ref in pruned if not _is_built_in(ref)}
 
 
-def _find_missing(old: Release, new: Release) -> Iterator[Missing]:
+def _find_missing(old: AppVersion, new: AppVersion) -> Iterator[Missing]:
     pruned = _find_pruned(old, new)
     before = _find_users(old.objects)
     for reference in before | _find_users(new.objects):
@@ -264,7 +264,7 @@ def _explain_key(reference: Reference, old: Manifest | None, new: Manifest, *, w
         yield Missing(reference, f"the new version lacks {reference}")
 
 
-def _find_claims_without_class(old: Release, new: Release, pruned: set[Ref]) -> Iterator[Missing]:
+def _find_claims_without_class(old: AppVersion, new: AppVersion, pruned: set[Ref]) -> Iterator[Missing]:
     """Yield the claims that the change adds, and whose class it removes. Those that are bound need their class no more."""
     deployed = {ref for found in old.objects for ref, _ in _find_claims(found)}
     for found in new.objects:

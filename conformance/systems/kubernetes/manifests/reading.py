@@ -28,7 +28,7 @@ from kubeproof.conformance.systems.kubernetes.inputs.nodes import Nodes, complet
 from kubeproof.conformance.systems.kubernetes.inputs.replicas import replicas_of, scaled
 from kubeproof.conformance.systems.kubernetes.manifests.accepted import Acceptance, annotated, read_annotations
 from kubeproof.conformance.systems.kubernetes.manifests.changing import (
-    Release,
+    AppVersion,
     derive_change,
     describe_change,
     find_demanding,
@@ -44,8 +44,7 @@ from kubeproof.conformance.systems.kubernetes.manifests.problem import Change
 from kubeproof.conformance.systems.kubernetes.objects.references import Json, Ref
 from kubeproof.conformance.systems.kubernetes.objects.sentences import counted, listed
 from kubeproof.impl.apiserver.label_selectors import selector_of
-from kubeproof.impl.release import MIXED
-from kubeproof.impl.release import Release as KubernetesRelease
+from kubeproof.impl.release import MIXED, Release
 
 NAMED_MAX = 5
 OF_NODES = ("Pod", "ReplicaSet", "ControllerRevision", "PersistentVolume", "CSINode", "VolumeAttachment")
@@ -102,7 +101,7 @@ def read_inputs(
     resources: Collection[str] = (),
     is_strict: bool = True,
     kinds: Sequence[Description] = (),
-    release: KubernetesRelease = MIXED,
+    release: Release = MIXED,
 ) -> Inputs:
     """Read manifests or a dump, and the `deployed` version if there is one. Raises InvalidInput and LimitReached.
 
@@ -151,14 +150,14 @@ def read_inputs(
     validate_needs(new, kept)
     added = environment.assumed([*old, *new])
     shared = [found for found, _ in added]
-    releases = Release(old, old_decoder.unread), Release(new, decoder.unread)
+    versions = AppVersion(old, old_decoder.unread), AppVersion(new, decoder.unread)
     admission.validate([*shared, *old])
-    require_updates(*releases, shared, limits)
+    require_updates(*versions, shared, limits)
     admission.validate([*shared, *kept, *new])
     limits.check()
-    change = derive_change(*releases) if deployed else Change()
+    change = derive_change(*versions) if deployed else Change()
     if deployed:
-        assumptions += describe_change(change, *releases)
+        assumptions += describe_change(change, *versions)
     if not has_nodes:
         machines, sentences = invented(nodes, [*find_demanding(old, new)])
         shared = [*machines, *shared]
@@ -177,10 +176,10 @@ def read_inputs(
         (*_omitted(decoder), *map(describe, expansion.left_out)),
         (*accepted, *[acceptance for found in objects for acceptance in annotated(found)]),
         change=change,
-        former_change=derive_change(releases[0], releases[0]),
+        former_change=derive_change(versions[0], versions[0]),
         stand_ins=tuple(expansion.stand_ins),
         left_out=tuple(expansion.left_out),
-        notes=tuple(note_server_side_apply(*releases)),
+        notes=tuple(note_server_side_apply(*versions)),
     )
 
 

@@ -186,7 +186,9 @@ def _check_update(stateful_set: Object, pods: dict[int, Object], unavailable: se
         return Violation("a pod of an old revision", _revision(pod), stateful_set)
     limit = _rolling(stateful_set).get("maxUnavailable")
     higher = range(ordinal + 1, wanted.stop)
-    if limit and ordinal in unavailable and not _is_ordered(stateful_set):
+    # Without `rollingUpdate`, a server has no place for the default limit, which its controller may still apply.
+    may_have_limit = limit or not _rolling(stateful_set)
+    if may_have_limit and ordinal in unavailable and not _is_ordered(stateful_set):
         return True  # a broken pod does not wait for its turn (kubernetes#137666)
     blocking = {other for other in higher if other in pods and is_active(pods[other]) and _revision(pods[other]) not in latest}
     if _is_ordered(stateful_set):

@@ -40,6 +40,7 @@ from kubeproof.impl.client.requests import DEPLOYMENTS, STATEFUL_SETS
 from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.job import is_finished
 from kubeproof.impl.controllers.pods import has_ended, is_active, is_deleted
+from kubeproof.impl.release import Behaviour
 
 
 class Hazard(NamedTuple):
@@ -92,7 +93,8 @@ HAZARDS = {
     ),
     "unexpected_job": Hazard(
         "A CronJob never lists the Job of its latest scheduled time as active.",
-        "none, as the controller fails to adopt a Job that exists; monitor the Jobs, not the CronJob's `status.active`",
+        f"none before Kubernetes {Behaviour.EXISTING_JOBS_ADOPTED.value.since}, which adopts a Job that exists; "
+        "monitor the Jobs, not the CronJob's `status.active`",
     ),
     "concurrent_jobs": Hazard(
         "Two Jobs of a CronJob are active despite `concurrencyPolicy: Forbid`.",
@@ -112,7 +114,8 @@ HAZARDS = {
     ),
     "repeated_work": Hazard(
         "A Job has an active pod, although its status has all its completions.",
-        "idempotent pods; without a fault, the feature gate StaleControllerConsistencyJob of Kubernetes 1.36",
+        "idempotent pods; without a fault, the feature gate StaleControllerConsistencyJob of "
+        f"Kubernetes {Behaviour.OWN_WRITES_AWAITED.value.since}",
     ),
 }
 PREVENTIONS = {name: hazard.prevention for name, hazard in HAZARDS.items()}
