@@ -108,6 +108,7 @@ def test_a_gated_field_is_unknown_before_its_release_and_named_in_it(run):
     assert "ignored evictionResponders" in run(f"{ROLLOUT} --release 1.37")[1]
 
 
+@pytest.mark.long
 def test_the_nearest_release_counts(results):
     Path("own.yaml").write_text("system: failover\nrelease: 1.35")
     Path("kubeproof.toml").write_text(
@@ -132,6 +133,7 @@ def test_a_simulation_replays_in_its_release(results):
     assert "terminatingReplicas" not in Path("run.ndjson").read_text()
 
 
+@pytest.mark.long
 def test_a_served_run_is_checked_in_its_release(results):
     with kubeproof.serve("db.yaml", nodes=1, release=1.34, out="run.ndjson"):
         pass

@@ -223,7 +223,9 @@ class Resync:
         backing_off = [queued.pod for queued in state.queue.failed if -queued.since <= configuration.max_backoff_s + SLACK_S]
         pending = [pod for pod in state.pods if not (pod.node_name or pod.is_terminating or pod in backing_off)]
         others = tuple([pod for pod in state.pods if pod not in pending])
-        copy = Scheduler.restore(state._replace(pods=others, queue=QueueState()), now, configuration)
+        copy = Scheduler.restore(
+            state._replace(pods=others, queue=QueueState()), now, configuration.with_release(self._script.release)
+        )
         for pod in pending:
             copy.observe("pods", pod.object, now)
         reports = [f"{PODS.path(*pod.key)}/status" for pod in pending]

@@ -41,6 +41,7 @@ from kubeproof.impl.controllers import all_controllers
 from kubeproof.impl.controllers.bugs import AS_RELEASED
 from kubeproof.impl.controllers.fixes import Fixes
 from kubeproof.impl.controllers.taint_eviction import taint_eviction
+from kubeproof.impl.release import SUPPORTED
 from tests.conformance.systems.kubernetes.scripted.request_shapes import Shape, read_audit_log, read_table, run_scripts
 from tests.recorded import TESTDATA, needs_recordings
 
@@ -122,6 +123,13 @@ def test_the_reference_sends_no_other_requests_than_the_release(sent: set[Shape]
 @pytest.mark.long
 def test_the_reference_sends_all_requests_of_the_release(sent: set[Shape]) -> None:
     assert describe(OF_REFERENCE - sent) == []
+
+
+def test_the_latest_release_adds_the_requests_of_its_rows() -> None:
+    latest = SUPPORTED[-1]
+    added = {row.shape for row in read_table(latest) if row not in ROWS}
+    assert added
+    assert run_scripts([SCRIPTS["silent-nodes"]()._replace(release=latest)]) - OF_REFERENCE == added
 
 
 def test_each_row_has_a_version_and_a_source() -> None:
